@@ -53,6 +53,8 @@ x-broker: &broker
   security_opt: ["no-new-privileges:true"]
 
 x-broker-environment: &broker-environment
+  # Keeps the right time after a laptop sleeps.
+  BROKER_NODE_TRUSTCLOCK: "true"
   BROKER_ARCHIVE_ENABLED: ${BROKER_ARCHIVE_ENABLED:-false}
   # One Cassandra node holds the only copy of evicted messages. Use three in production.
   BROKER_CASSANDRA_REPLICATIONFACTOR: "1"

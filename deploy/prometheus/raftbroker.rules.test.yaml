@@ -815,10 +815,10 @@ tests:
       - {alertname: RaftBrokerRequestsRefused, eval_time: 8m, exp_alerts: []}
       - {alertname: RaftBrokerRequestsRefused, eval_time: 20m, exp_alerts: []}
 
-  - name: "RaftBrokerTooManyPending: two per second"
+  - name: "RaftBrokerTooManyPending: a lasting queue"
     interval: 1m
     input_series:
-      - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Publish", code="RESOURCE_EXHAUSTED", reason="TOO_MANY_PENDING"}', values: '0+120x30'}
+      - {series: 'broker_publishes_waiting{job="raftbroker", instance="n1:1"}', values: '2x30'}
     alert_rule_test:
       - {alertname: RaftBrokerTooManyPending, eval_time: 9m, exp_alerts: []}
       - alertname: RaftBrokerTooManyPending
@@ -827,12 +827,12 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
               summary: "Publishers are sending faster than raftbroker can accept"
-              description: "2 messages per second are rejected with TOO_MANY_PENDING."
+              description: "2 publish requests are held back by flow control."
               runbook: "docs/operations/runbooks/performance.md#too-many-pending-publishes"
   - name: "RaftBrokerTooManyPending: a burst"
     interval: 1m
     input_series:
-      - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Publish", code="RESOURCE_EXHAUSTED", reason="TOO_MANY_PENDING"}', values: '0x5 5000x25'}
+      - {series: 'broker_publishes_waiting{job="raftbroker", instance="n1:1"}', values: '0x5 500x3 0x20'}
     alert_rule_test:
       - {alertname: RaftBrokerTooManyPending, eval_time: 8m, exp_alerts: []}
       - {alertname: RaftBrokerTooManyPending, eval_time: 20m, exp_alerts: []}

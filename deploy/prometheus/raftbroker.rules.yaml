@@ -377,13 +377,13 @@ groups:
             {{ $value | humanize }} requests per second are rejected. See docs/reference/errors.md for the reason.
           runbook: docs/operations/runbooks/requests.md#requests-rejected
       - alert: RaftBrokerTooManyPending
-        expr: sum by (job) (job_code_reason:broker_errors:rate5m{reason="TOO_MANY_PENDING"}) > 1
+        expr: sum by (job) (max_over_time(broker_publishes_waiting[2m])) > 0
         for: 10m
         labels:
           severity: ticket
         annotations:
           summary: Publishers are sending faster than {{ $labels.job }} can accept
-          description: "{{ $value | humanize }} messages per second are rejected with TOO_MANY_PENDING."
+          description: "{{ $value | humanize }} publish requests are held back by flow control."
           runbook: docs/operations/runbooks/performance.md#too-many-pending-publishes
       # An error counter first appears with its first error, which increase() does not count.
       - alert: RaftBrokerInternalErrors

@@ -61,7 +61,7 @@ final class TenantIsolationTest {
 
   TenantIsolationTest(@TempDir Path directory) {
     leader = new TestShard(directory);
-    dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20);
+    dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20, 24 << 20);
     sweepers = new Sweepers(leader.shards, leader, leader.timer);
     LeaderRouter leaders = new LeaderRouter("n1", leader.shards, dispatchers, leader, leader.timer);
     groups = new GroupService(leaders, leader);

@@ -167,7 +167,7 @@ public final class TestShard
     isServing = isLeader;
     knowsLeader = isLeader;
     cluster = remote == null ? new Cluster("n1", this, List.of("n1"), 200) : remote;
-    stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
+    stores = new RocksStores(StoreConfig.DEFAULT, 1, 32 << 20, journalBytes, Long.MAX_VALUE);
     store = open(directory, FeatureLevel.supported());
     var shared =
         new ReplicatedShard.Context(

@@ -16,11 +16,6 @@ public final class FairQueue<T> {
     queues.computeIfAbsent(key, absent -> new ArrayDeque<>()).add(item);
   }
 
-  public int size(String key) {
-    Queue<T> queue = queues.get(key);
-    return queue == null ? 0 : queue.size();
-  }
-
   /**
    * Removes and returns the oldest item of the next key in round-robin order, or returns null if
    * all queues are empty.

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -26,5 +27,33 @@ final class FairLimiterTest {
 
     assertThat(order).containsExactly("a", "b", "a", "a");
     assertThat(results.get(3)).isCompletedExceptionally();
+  }
+
+  @Test
+  void stuckKeyLeavesHalfOfASharedLimit() {
+    FairLimiter shared = FairLimiter.shared(100);
+
+    long admitted =
+        IntStream.range(0, 20).filter(i -> shared.permit("stuck", 10).acquire(() -> {})).count();
+
+    assertThat(admitted).isEqualTo(5);
+    assertThat(shared.permit("other", 1_000).acquire(() -> {})).isTrue();
+  }
+
+  @Test
+  void partialReleaseAdmitsWaitersInOrderAndSkipsCancelledOnes() {
+    FairLimiter perKey = FairLimiter.perKey(10);
+    List<Integer> order = new ArrayList<>();
+    List<FairLimiter.Permit> permits =
+        IntStream.range(0, 4).mapToObj(i -> perKey.permit("a", 10)).toList();
+    permits.forEach(permit -> permit.acquire(() -> order.add(permits.indexOf(permit))));
+
+    permits.get(1).release();
+    permits.get(0).release(1);
+
+    assertThat(order).containsExactly(2);
+    assertThat(perKey.waiting()).isOne();
+    permits.forEach(FairLimiter.Permit::release);
+    assertThat(perKey.weight()).isZero();
   }
 }

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
-import java.util.function.IntToLongFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +30,7 @@ import org.raftbroker.time.Scheduler;
  * leader until it has been applied exactly once. On the leader, the next submission accumulates
  * while the previous submission is in flight. Other nodes pipeline a few submissions, because a
  * submission that waited for the previous response would just miss the next log entry. An idle
- * shard sends immediately.
+ * shard sends immediately. Callers bound the queue by admitting requests before they read them.
  *
  * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and
  * sequence number, and the shard applies each submission once and in order. A submission's outcome
@@ -72,7 +71,6 @@ final class GroupCommit {
   private final Scheduler timer;
   private final LeaderSearch leaders;
   private final EntryQueue entries;
-  private final IntToLongFunction diskPendingBytes;
 
   private final Supplier<Tenants> tenants;
   private final RequestQueue queue;
@@ -98,21 +96,16 @@ final class GroupCommit {
 
   private record Child(HashRange range, GroupCommit commit) {}
 
-  /**
-   * @param diskPendingBytes maps the shard count to the per-shard limit on unacknowledged bytes
-   *     that the disk can accommodate
-   */
   GroupCommit(
       int shard,
       ReplicatedShard.Context shared,
       LeaderSearch leaders,
       EntryQueue entries,
       ApplyCost cost,
-      Supplier<Tenants> tenants,
-      IntToLongFunction diskPendingBytes) {
+      Supplier<Tenants> tenants) {
     this.tenants = tenants;
     this.queue = new RequestQueue(shared.groupCommit(), cost);
-    this.diskPendingBytes = diskPendingBytes;
+
     this.shard = shard;
     this.shared = shared;
     this.config = shared.groupCommit();
@@ -153,15 +146,12 @@ final class GroupCommit {
   }
 
   private CompletableFuture<Outcome> add(List<Request> parts) {
-    long bytes = 0;
-    for (Request part : parts) {
-      bytes += part.bytes();
-    }
+
     List<Attempt> attempts;
     Tenants current = tenants.get();
     synchronized (this) {
       queue.use(current);
-      BrokerException rejection = rejection(parts.get(0), bytes);
+      BrokerException rejection = rejection();
       if (rejection != null) {
         return CompletableFuture.failedFuture(rejection);
       }
@@ -218,28 +208,12 @@ final class GroupCommit {
     return bytes;
   }
 
-  private @Nullable BrokerException rejection(Request first, long bytes) {
+  private @Nullable BrokerException rejection() {
     if (closed) {
       return new BrokerException(
           Reason.SHUTTING_DOWN, "this node is shutting down; retry on another node");
     }
-    long limit = Math.min(config.maxPendingBytes(), diskPendingBytes.applyAsLong(range.modulus()));
-    long pendingBytes = queue.bytes() + inFlightBytes();
-    boolean isNearLimit = pendingBytes > 0 && 2 * pendingBytes + bytes > limit;
-    if (isNearLimit
-        && !queue.admits(
-            first,
-            bytes,
-            inFlightBatches.stream().map(inFlight -> inFlight.batch.selection).toList(),
-            limit)) {
-      return new BrokerException(
-          Reason.TOO_MANY_PENDING,
-          String.format(
-              "%s bytes of messages are awaiting acknowledgement on this node; the limit"
-                  + " is %s per shard (groupCommit.maxPendingBytes), and a tenant may use half"
-                  + " of the capacity that other tenants leave free; retry later",
-              pendingBytes, limit));
-    }
+
     if (queue.isEmpty()
         && inFlightBatches.isEmpty()
         && leaders.leaderlessMillis() > shared.leaderlessTimeoutMillis()) {

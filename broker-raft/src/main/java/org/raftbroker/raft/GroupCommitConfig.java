@@ -16,8 +16,8 @@ import org.raftbroker.config.ConfigSection;
  *     behind large messages
  * @param maxBatchMessages maximum number of messages per batch; fixed at 4096. Bounds the work of
  *     applying one entry
- * @param maxPendingBytes maximum size of unacknowledged messages on this node, per shard; 1 MiB to
- *     1 GiB, default 16 MiB. Above this limit, publishes are rejected with TOO_MANY_PENDING
+ * @param maxPendingBytes maximum size of unacknowledged messages on this node; 1 MiB to 1 GiB, with
+ *     a default that depends on the heap. At this limit, the node stops reading publishes
  * @param commitTimeout how long a publish waits for a majority before it fails with TIMED_OUT;
  *     fixed at 10 s, which is longer than an election. Clients can set a shorter call deadline
  */
@@ -27,11 +27,11 @@ public record GroupCommitConfig(
       new GroupCommitConfig(512 * KIB, 4096, 16L * MIB, Duration.ofSeconds(10));
 
   /** Reads the configuration section. Validation errors are recorded in {@code yaml}. */
-  public static GroupCommitConfig read(ConfigSection yaml) {
+  public static GroupCommitConfig read(ConfigSection yaml, long defaultPendingBytes) {
     return new GroupCommitConfig(
         DEFAULT.maxBatchBytes,
         DEFAULT.maxBatchMessages,
-        yaml.bytes("maxPendingBytes", DEFAULT.maxPendingBytes, MIB, GIB),
+        yaml.bytes("maxPendingBytes", defaultPendingBytes, MIB, GIB),
         DEFAULT.commitTimeout);
   }
 }

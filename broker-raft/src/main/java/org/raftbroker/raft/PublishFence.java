@@ -1,34 +1,71 @@
 package org.raftbroker.raft;
 
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 
 /**
- * Preserves the order of one client's pipelined publishes across an outage. Once a message has
- * failed, later messages on its subject must fail too, because they would overtake the client's
- * retry.
- *
- * <p>A subject stays fenced, so the owner ends its call after the first {@linkplain #failure
- * failure}. Thread-safe.
+ * Preserves the order of one call's pipelined publishes. Once a message has failed temporarily,
+ * because of an outage, a full disk or a quota, later messages on its subject get the same error,
+ * because they would overtake the client's retry. Thread-safe.
  */
 public final class PublishFence {
-  private final Set<Subject> fenced = new HashSet<>(); // guarded by "this"
-  private volatile @Nullable BrokerException failure;
+  /** Estimated memory per subject, excluding its name, and per distinct error. */
+  private static final int SUBJECT_BYTES = 128;
+
+  private static final int CAUSE_BYTES = 1024;
+
+  // Written under the lock.
+  private final Map<Subject, Fenced> fenced = new ConcurrentHashMap<>();
+  private @Nullable BrokerException failure;
+  private long heapBytes;
+
+  private record Fenced(BrokerException cause, int bytes) {}
 
   /** Fences the subjects of messages that may not have been published. */
   public synchronized void fence(List<NewMessage> messages, BrokerException cause) {
-    messages.forEach(message -> fenced.add(message.subject()));
-    failure = cause;
+    for (NewMessage message : messages) {
+      if (!fenced.containsKey(message.subject())) {
+        int bytes = SUBJECT_BYTES + Character.BYTES * message.subject().name().length();
+        if (failure == null || !isAlike(failure, cause)) {
+          failure = cause;
+          bytes += CAUSE_BYTES;
+        }
+        fenced.put(message.subject(), new Fenced(failure, bytes));
+        heapBytes += bytes;
+      }
+    }
   }
 
-  /** Returns why subjects are fenced, or null if none is. */
-  public @Nullable BrokerException failure() {
+  private static boolean isAlike(BrokerException one, BrokerException other) {
+    return Objects.equals(one.getMessage(), other.getMessage())
+        && one.metadata().equals(other.metadata());
+  }
+
+  /** Accepts a subject again. The client must have the results of its earlier messages. */
+  public synchronized void resume(Subject subject) {
+    Fenced removed = fenced.remove(subject);
+    heapBytes -= removed == null ? 0 : removed.bytes;
+  }
+
+  /** Returns why a subject is fenced, or null if it is not. */
+  public @Nullable BrokerException causeOf(Subject subject) {
+    Fenced entry = fenced.get(subject);
+    return entry == null ? null : entry.cause;
+  }
+
+  /** Returns why the latest subject was fenced, or null if none ever was. */
+  public synchronized @Nullable BrokerException failure() {
     return failure;
+  }
+
+  public synchronized long heapBytes() {
+    return heapBytes;
   }
 
   /**
@@ -36,11 +73,13 @@ public final class PublishFence {
    * cause.
    */
   synchronized @Nullable BrokerException check(List<NewMessage> messages) {
-    BrokerException cause = failure;
-    if (cause == null || messages.stream().map(NewMessage::subject).noneMatch(fenced::contains)) {
-      return null;
+    for (int i = 0; i < messages.size() && !fenced.isEmpty(); i++) {
+      BrokerException cause = causeOf(messages.get(i).subject());
+      if (cause != null) {
+        fence(messages, cause);
+        return cause;
+      }
     }
-    fence(messages, cause);
-    return cause;
+    return null;
   }
 }

@@ -15,9 +15,9 @@ import org.raftbroker.config.ConfigSection;
  * @param segmentBytes maximum size of a log segment; fixed at 2 MiB. The newest two segments of
  *     each log are cached in memory; with larger segments, entries would live long enough to
  *     require full garbage collections
- * @param logMemoryBytes heap budget for the cached segments of all shards; 16 MiB to 64 GiB,
- *     default 96 MiB. With more than eight shards, this makes segments smaller than {@code
- *     segmentBytes}
+ * @param logMemoryBytes heap budget for the cached segments and the entry index of all shards; 16
+ *     MiB to 64 GiB, default an eighth of the heap. With many shards, this makes segments smaller
+ *     than {@code segmentBytes}
  * @param snapshotEveryBytes the log growth after which the store is persisted as a snapshot and the
  *     preceding log is purged; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most this
  *     many bytes
@@ -58,14 +58,14 @@ public record RaftConfig(
   }
 
   /** Reads the configuration section. Validation errors are recorded in {@code yaml}. */
-  public static RaftConfig read(ConfigSection yaml) {
+  public static RaftConfig read(ConfigSection yaml, long defaultLogMemoryBytes) {
     Duration electionTimeout =
         yaml.duration(
             "electionTimeout",
             DEFAULT.electionTimeout,
             Duration.ofMillis(200),
             Duration.ofMinutes(1));
-    long logMemoryBytes = yaml.bytes("logMemoryBytes", DEFAULT.logMemoryBytes, 16L * MIB, 64 * GIB);
+    long logMemoryBytes = yaml.bytes("logMemoryBytes", defaultLogMemoryBytes, 16L * MIB, 64 * GIB);
     long snapshotEveryBytes =
         yaml.bytes("snapshotEveryBytes", DEFAULT.snapshotEveryBytes, MIB, 64 * GIB);
     return new RaftConfig(

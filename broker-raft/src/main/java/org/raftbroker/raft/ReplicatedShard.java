@@ -106,11 +106,6 @@ public final class ReplicatedShard implements Shard {
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
-
-    /** Returns the local disk's per-shard limit on unacknowledged bytes, given the shard count. */
-    default long maxPendingBytes(int shards) {
-      return Long.MAX_VALUE;
-    }
   }
 
   /**
@@ -152,9 +147,7 @@ public final class ReplicatedShard implements Shard {
         new ApplyCost(
             this::fanOut, () -> range().modulus(), () -> hasLevel(FeatureLevel.ISOLATION));
     this.entries = new EntryQueue(number, log, shared, cost);
-    this.groupCommit =
-        new GroupCommit(
-            number, shared, leaders, entries, cost, this::tenants, replica::maxPendingBytes);
+    this.groupCommit = new GroupCommit(number, shared, leaders, entries, cost, this::tenants);
     this.local = new LocalReplica(number, log, reader, shared, this::tenants);
     this.others = new OtherReplicas(number, shared);
     this.settings =

@@ -2,9 +2,7 @@ package org.raftbroker.raft;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +38,6 @@ final class RequestQueue {
 
   private static final class Lane {
     final Deque<Request> requests = new ArrayDeque<>();
-    long bytes;
 
     // The batch size limit, which is reduced when the leader rejects a batch as too costly. A node
     // without a replica cannot compute the cost itself. A tenant with a reduced limit is batched
@@ -52,7 +49,6 @@ final class RequestQueue {
   final class Selection {
     final List<Request> requests = new ArrayList<>();
     int bytes;
-    private final Map<String, Long> bytesByTenant = new HashMap<>();
 
     /** Whether the selection is full because of its apply cost rather than its size. */
     boolean isCostly;
@@ -121,37 +117,6 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**
-   * Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts
-   * twice against the limit, so some capacity always remains for other tenants (Choudhury and
-   * Hahne, Dynamic Queue Length Thresholds, 1998).
-   *
-   * @param inFlight the batches that have been sent but not applied
-   */
-  boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
-    long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
-    if (tenants.isEmpty()) {
-      return bytes + inFlightBytes + moreBytes <= limit;
-    }
-    String tenant = request.tenant(tenants);
-    Lane lane = lanes.get(tenant);
-    long room = limit - moreBytes - (lane == null ? 0 : lane.bytes);
-    if (bytes + inFlightBytes <= room) {
-      return true;
-    }
-    Map<String, Long> pending = new HashMap<>();
-    lanes.forEach((name, queued) -> pending.put(name, queued.bytes));
-    inFlight.forEach(
-        flight ->
-            flight.bytesByTenant.forEach((name, sent) -> pending.merge(name, sent, Long::sum)));
-    // Cap the usage counted for any other tenant at half of the limit. A tenant's first request may
-    // be of any size, and must not lock out the other tenants.
-    long own = Objects.requireNonNullElse(pending.remove(tenant), 0L);
-    long others =
-        pending.values().stream().mapToLong(each -> Math.min(each, (limit + 1) / 2)).sum();
-    return own == 0 ? others < limit : own + others <= room;
-  }
-
   void add(List<Request> requests, boolean inFront) {
     List<Request> parts = tenants.isEmpty() ? requests : splitByTenant(requests);
     for (int i = 0; i < parts.size(); i++) {
@@ -162,7 +127,7 @@ final class RequestQueue {
       } else {
         lane.requests.addLast(request);
       }
-      lane.bytes += request.bytes();
+
       bytes += request.bytes();
       messages += request.messages().size();
     }
@@ -193,9 +158,8 @@ final class RequestQueue {
       Lane lane = Objects.requireNonNull(lanes.get(tenant));
       boolean isFirst = selection.requests.isEmpty();
       if (isFirst || lane.maxBatchSize == UNLIMITED) {
-        long before = selection.bytes;
+
         selection.fillFrom(lane);
-        selection.bytesByTenant.put(tenant, selection.bytes - before);
       }
       if (lane.requests.isEmpty()) {
         lanes.remove(tenant);
@@ -233,7 +197,7 @@ final class RequestQueue {
 
   private Request remove(Lane lane) {
     Request request = lane.requests.remove();
-    lane.bytes -= request.bytes();
+
     bytes -= request.bytes();
     messages -= request.messages().size();
     return request;

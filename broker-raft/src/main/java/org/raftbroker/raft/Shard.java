@@ -22,9 +22,9 @@ import org.raftbroker.storage.StoreException;
  * apply thread or a peer connection thread, which dependent actions must not block.
  *
  * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} and {@link Reason#TIMED_OUT}
- * (a publish may or may not have been applied), {@link Reason#TOO_MANY_PENDING}, {@link
- * Reason#DISK_FULL}, {@link Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an
- * archive also {@link Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
+ * (a publish may or may not have been applied), {@link Reason#DISK_FULL}, {@link
+ * Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an archive also {@link
+ * Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
  */
 public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */

@@ -227,44 +227,6 @@ class GroupCommitTest {
   }
 
   @Test
-  void tenantBacklogDoesNotBlockOtherTenants() throws Exception {
-    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      tenants = ACME;
-      log.dropResponses();
-      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
-
-      for (int i = 0; i < 200; i++) {
-        var unused = commit.publish(List.of(message("acme.a", 10_000)), null);
-      }
-
-      assertRejected(
-          commit.publish(List.of(message("acme.a", 10_000)), null), Reason.TOO_MANY_PENDING);
-      assertThat(commit.publish(List.of(message("other", 200_000)), null)).isNotDone();
-    }
-  }
-
-  /**
-   * Regression test: in-flight bytes counted against all tenants, so one message could fill the
-   * whole limit.
-   */
-  @Test
-  void largeInFlightMessageDoesNotBlockOtherTenants() throws Exception {
-    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      tenants = ACME;
-      log.dropResponses();
-      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
-
-      var unused = commit.publish(List.of(message("acme.a", 2 << 20)), null);
-
-      assertRejected(commit.publish(List.of(message("acme.a", 1)), null), Reason.TOO_MANY_PENDING);
-      assertThat(commit.publish(List.of(message("other", 1)), null)).isNotDone();
-      assertThat(commit.publish(List.of(message("other", 1)), null)).isNotDone();
-    }
-  }
-
-  @Test
   void preservesSubjectOrderWhenTenantChanges() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
@@ -282,19 +244,6 @@ class GroupCommitTest {
         Outcome outcome = outcomes.get(i).get(30, TimeUnit.SECONDS);
         assertThat(List.of(outcome.id(0), outcome.id(1))).containsOnly(i + 1L);
       }
-    }
-  }
-
-  @Test
-  void boundsPendingRequests() throws Exception {
-    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.dropResponses();
-      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
-      NewMessage large = message("x".repeat(600_000));
-      var unused = commit.publish(List.of(large), null);
-
-      assertRejected(commit.publish(List.of(large), null), Reason.TOO_MANY_PENDING);
     }
   }
 
@@ -364,8 +313,7 @@ class GroupCommitTest {
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
         new EntryQueue(0, log, shared, atLeader),
         atSender,
-        () -> tenants,
-        shards -> Long.MAX_VALUE);
+        () -> tenants);
   }
 
   private static void recordRising(

@@ -46,6 +46,7 @@ import org.raftbroker.server.cluster.ClusterClock;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.PlacedReplicas;
 import org.raftbroker.server.config.ClusterConfig;
+import org.raftbroker.server.config.MemoryPlan;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.console.Console;
 import org.raftbroker.server.console.LocalNodeClient;
@@ -80,6 +81,7 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCertificates;
@@ -186,10 +188,12 @@ public final class BrokerNode {
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
     DiskBudget budget = data.budget();
+    MemoryPlan memory = config.memory();
     stores =
         new RocksStores(
             config.store(),
             cluster.shards(),
+            memory.store(),
             budget.logBytes(cluster.shards()),
             budget.compactionBytes());
     sharedStorage = archived ? new SharedStorage(config, map, scheduler) : null;
@@ -203,9 +207,12 @@ public final class BrokerNode {
             InstantSource.system(),
             System::nanoTime,
             () -> currentMembers(),
-            peers::readClock,
+            id -> peers.readClock(id, false),
             this::newestEntryMillis,
             data.clusterTimeFile());
+    if (config.node().trustClock()) {
+      clock.trustClocks();
+    }
     ReplicaDirectory directory = new PlacedReplicas(map);
     ratis =
         new RatisNode(
@@ -230,8 +237,9 @@ public final class BrokerNode {
     patterns =
         new PatternDelivery(
             ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
-    long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
-    dispatchers = new Dispatchers(ratis.shards(), clock, scheduler, groupHeapBytes);
+
+    dispatchers =
+        new Dispatchers(ratis.shards(), clock, scheduler, memory.groups(), memory.payloads());
     LeaderRouter leaders =
         new LeaderRouter(self.id(), ratis.shards(), dispatchers, peers, scheduler);
     groups = new GroupService(leaders, clock);
@@ -273,6 +281,8 @@ public final class BrokerNode {
             .endpoint()
             .map(collector -> new Tracing(collector, cluster.name(), self.id(), version))
             .orElse(null);
+    FairLimiter pending =
+        FairLimiter.shared(Math.min(config.groupCommit().maxPendingBytes(), budget.pendingBytes()));
     BrokerService broker =
         new BrokerService(
             membership,
@@ -281,6 +291,7 @@ public final class BrokerNode {
             broadcast,
             groups,
             config.limits(),
+            pending,
             security.quotas,
             loops,
             metrics,
@@ -290,7 +301,7 @@ public final class BrokerNode {
             new AdminService.Build(cluster.name(), version, Instant.now()),
             membership,
             ratis.shards(),
-            new ClusterAdmin(map, controlPlane.editor(), peers),
+            new ClusterAdmin(map, controlPlane.editor(), peers, clock::acceptJump),
             new AccessAdmin(security.policy, peers),
             new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
             new StorageAdmin(ratis.shards(), sharedStorage),
@@ -305,6 +316,7 @@ public final class BrokerNode {
         new GrpcServer(
             config.listen().grpc(),
             config.limits(),
+            config.memory(),
             loops,
             broker,
             admin,
@@ -353,7 +365,8 @@ public final class BrokerNode {
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
     watch("http", http.connections());
-    metrics.watchUnread(grpc::unreadBytes);
+    metrics.watchUnread(grpc.responses()::bytes);
+    metrics.watchWaitingPublishes(pending::waiting);
   }
 
   /**
@@ -373,6 +386,7 @@ public final class BrokerNode {
               broadcast,
               groups,
               config.limits(),
+              FairLimiter.shared(config.groupCommit().maxPendingBytes()),
               new Quotas(() -> noTenants, System::nanoTime),
               loops,
               unexported,
@@ -382,6 +396,7 @@ public final class BrokerNode {
           new GrpcServer(
               new Address(host, 0),
               config.limits(),
+              config.memory(),
               loops,
               broker,
               own.certificates(),
@@ -521,7 +536,6 @@ public final class BrokerNode {
    */
   NodeHealth expedite(Duration waitTime) throws InterruptedException {
     controlPlane.discovery().skipListening();
-    clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
     // This task is short-lived, so keep it out of the node's task registry. Persistent failures are
     // reported by the periodic tasks.
@@ -567,6 +581,7 @@ public final class BrokerNode {
         all,
         clock.isReady() ? Condition.Type.CLOCK_SKEW : Condition.Type.CLOCK_UNUSABLE,
         clock.problem());
+    add(all, Condition.Type.STALLED_CLIENT, grpc.responses().problem());
     add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());
     if (sharedStorage != null) {
       sharedStorage.historyCondition().ifPresent(all::add);

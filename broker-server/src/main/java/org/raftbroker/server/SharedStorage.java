@@ -95,6 +95,7 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
             catalog,
             ownership(editor),
             config.archive(),
+            config.memory().archive(),
             check::mayWrite,
             metadata::logMillis,
             () -> map.isKnown() ? map.map().backupMillis() : Long.MAX_VALUE,

@@ -348,6 +348,24 @@ public final class ClusterCommand implements Callable<Integer> {
     parent.print("the cluster has feature level " + level, Json.object("level", level));
   }
 
+  @Command(
+      name = "accept-clock",
+      description = {
+        "Confirms that the nodes' clocks are right after a jump, so that the cluster time follows them now.",
+        "A forward step expires messages. Prompts for the cluster name to confirm."
+      })
+  void acceptClock(@Mixin Confirmation confirmation) throws InterruptedException, IOException {
+    if (confirmation.needed(parent.terminal)) {
+      confirmation.ask(
+          parent.terminal,
+          "cluster",
+          ClusterSurvey.of(parent.servers()).cluster(),
+          "if the clocks are ahead, messages expire early and cannot be recovered");
+    }
+    change(ChangeClusterRequest.newBuilder().setAcceptClock(true), RetryPolicy.ALWAYS);
+    parent.print("the cluster time now follows the nodes' clocks", Json.object("accepted", true));
+  }
+
   private void awaitLevel(int level) throws InterruptedException {
     long deadline = System.nanoTime() + FINALIZE_TIMEOUT.toNanos();
     DescribeClusterRequest request = DescribeClusterRequest.getDefaultInstance();

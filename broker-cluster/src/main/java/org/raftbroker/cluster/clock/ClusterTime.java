@@ -77,6 +77,11 @@ public record ClusterTime(
         nowNanos, millisAt(nowNanos), wall, isStable ? stableSinceNanos : nowNanos, isConfirmed);
   }
 
+  /** Treats the wall clock as stable until its next jump, so that cluster time follows it now. */
+  public ClusterTime accepted() {
+    return new ClusterTime(nanos, millis, wallMillis, nanos - HOLD.toNanos(), isConfirmed);
+  }
+
   /** Continues from a known cluster time, and adopts the wall clock time if that is safe. */
   public ClusterTime continueFrom(long knownMillis) {
     long step = wallMillis - knownMillis;

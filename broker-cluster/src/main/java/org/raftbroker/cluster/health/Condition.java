@@ -20,6 +20,7 @@ public record Condition(Type type, String message) {
     CLOCK_SKEW(false),
     PUBLISHES_REJECTED(false),
     ARCHIVE_DEGRADED(false),
+    STALLED_CLIENT(false),
     UPGRADE(false),
     FOREIGN_NODE(false),
     DUPLICATE_NODE(false),
@@ -36,11 +37,12 @@ public record Condition(Type type, String message) {
     }
 
     /**
-     * Returns whether only authorized callers may see the message, which may name a subject or
-     * peer.
+     * Returns whether only authorized callers may see the message, which may name a subject, client
+     * or peer.
      */
     boolean isRestricted() {
       return this == PEER_UNREACHABLE
+          || this == STALLED_CLIENT
           || this == FOREIGN_NODE
           || this == DUPLICATE_NODE
           || this == TASK_FAILING;

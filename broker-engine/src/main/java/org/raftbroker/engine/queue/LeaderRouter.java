@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
@@ -25,13 +26,32 @@ import org.raftbroker.time.Scheduler;
 /**
  * Routes requests to the local or remote dispatcher on each shard's leader. Thread-safe and
  * non-blocking.
+ *
+ * @param turns round-robin counters, into which groups are hashed so that they need no cleanup
  */
 public record LeaderRouter(
-    String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
+    String selfId,
+    Shards shards,
+    Dispatchers own,
+    RemoteDispatchers peers,
+    Scheduler scheduler,
+    AtomicIntegerArray turns) {
   /** The request timeout, which is longer than a leader election. */
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration RETRY = Duration.ofMillis(50);
+
+  private static final int COUNTERS = 1021;
+
+  public LeaderRouter(
+      String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
+    this(selfId, shards, own, peers, scheduler, new AtomicIntegerArray(COUNTERS));
+  }
+
+  /** Returns the shard that a group's next call serves first. */
+  int nextShard(long groupId, int shardCount) {
+    return Math.floorMod(turns.getAndIncrement(Math.floorMod(groupId, COUNTERS)), shardCount);
+  }
 
   int count() {
     return shards.all().size();

@@ -16,6 +16,7 @@ import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -49,6 +50,11 @@ public final class Pull {
   public record Result(List<DispatchedBatch> batches, GroupStatus status) {}
 
   private record Received(DispatchedBatch batch, long nanos) {
+    Received withoutContent() {
+      var message = DispatchedMessage.newBuilder().setLease(lease());
+      return new Received(DispatchedBatch.newBuilder().addMessages(message).build(), nanos);
+    }
+
     Lease lease() {
       return batch.getMessages(0).getLease();
     }
@@ -123,6 +129,7 @@ public final class Pull {
       GroupStatus status = relay.status();
       relay.drain();
       result.complete(new Result(received.stream().map(this::withRemainingLease).toList(), status));
+      received.replaceAll(Received::withoutContent);
     }
   }
 

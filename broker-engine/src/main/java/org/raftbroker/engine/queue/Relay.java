@@ -60,6 +60,12 @@ public final class Relay {
    */
   private static final int MAX_IN_FLIGHT_BYTES = 4 << 20;
 
+  /**
+   * How long a shard keeps its first turn without reporting work. The local leader always reports
+   * first, and would otherwise serve all short calls.
+   */
+  private static final Duration FIRST_TURN = Duration.ofMillis(100);
+
   final LeaderRouter leaders;
   final Scheduler loop;
   final Worker worker;
@@ -75,6 +81,7 @@ public final class Relay {
   private Scheduler.@Nullable Timer timer;
   private int ticks;
   private int nextLender;
+  private boolean awaitsReports;
   private int stuckHandlers;
   private boolean sentStatus;
   private boolean draining;
@@ -125,6 +132,16 @@ public final class Relay {
 
   public void start() {
     timer = loop.every(TICK, TICK, this::tick);
+    nextLender = leaders.nextShard(groupId, links.size());
+    awaitsReports = isDurable && lends();
+    if (awaitsReports) {
+      loop.schedule(
+          FIRST_TURN,
+          () -> {
+            awaitsReports = false;
+            lend(null);
+          });
+    }
     links.forEach(ShardLink::connect);
   }
 
@@ -254,6 +271,8 @@ public final class Relay {
         nextLender = (first + i + 1) % links.size();
       } else if (link == asking) {
         link.lend(0);
+      } else if (awaitsReports && !link.hasReported()) {
+        free = 0;
       }
     }
   }

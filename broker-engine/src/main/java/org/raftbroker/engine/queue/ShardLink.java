@@ -79,6 +79,7 @@ final class ShardLink {
   private long unconfirmedBytes;
   private int lent;
   private boolean hasWork;
+  private boolean hasReported;
   private boolean hasLeft;
   private boolean isExhausted;
   private boolean isDrained;
@@ -256,6 +257,7 @@ final class ShardLink {
     hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
     hasLeft = frame.getLeft();
     isExhausted = frame.hasExhausted() ? frame.getExhausted() : isExhausted;
+    hasReported |= hasWork || isExhausted;
     isDrained |= frame.getDrained();
     status = frame.hasStatus() ? frame.getStatus() : status;
     List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
@@ -402,6 +404,11 @@ final class ShardLink {
   private static int textBytes(Settlement settlement) {
     return Character.BYTES
         * (settlement.getReason().length() + settlement.getLease().getSubject().length());
+  }
+
+  /** Returns whether a leader has said if it has work. */
+  boolean hasReported() {
+    return hasReported;
   }
 
   boolean hasWork() {

@@ -35,6 +35,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private final TailMemory tails;
   private final SubscribedSubjects subjects;
   private final ReadThreads reads;
+  private final Broadcasts broadcasts;
   private final DeliveryContext context;
   private final Duration progressInterval;
 
@@ -56,6 +57,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     this.shards = shards;
     this.tails = new TailMemory(config.tailBytes(), config.subjectTailBytes());
     this.subjects = new SubscribedSubjects(shards, tails, feeds);
+    this.broadcasts = new Broadcasts(observer);
     this.reads = new ReadThreads(scheduler, config.readThreads());
     this.context = new DeliveryContext(reads, config.readBytes(), clock, observer);
     this.progressInterval = config.progressInterval();
@@ -212,16 +214,14 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   }
 
   @Override
-  public int broadcast(Subject subject, byte[] frame) {
-    SubscribedSubject subscribed = subjects.get(subject);
-    if (subscribed == null) {
-      return 0;
-    }
-    int reached = 0;
-    for (LoopSubscriptions loop : subscribed.loops()) {
-      reached += loop.broadcast(frame);
-    }
-    return reached;
+  public CompletableFuture<Integer> broadcast(Subject subject, byte[] frame) {
+    return broadcasts.send(
+        frame,
+        Stream.ofNullable(subjects.get(subject))
+            .flatMap(SubscribedSubject::subscriptions)
+            .filter(subscription -> !subscription.isPeerSubscription())
+            .map(Subscription::outbound)
+            .toList());
   }
 
   /** Returns the client subscriptions, excluding peer subscriptions. */

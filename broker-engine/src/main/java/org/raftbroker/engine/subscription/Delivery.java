@@ -32,7 +32,7 @@ public interface Delivery extends ApplyListener {
    * Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions to a
    * subject, and returns how many received it. Subscriptions that are not ready are skipped.
    */
-  int broadcast(Subject subject, byte[] frame);
+  CompletableFuture<Integer> broadcast(Subject subject, byte[] frame);
 
   int subscriptions();
 

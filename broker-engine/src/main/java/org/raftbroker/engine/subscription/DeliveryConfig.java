@@ -12,10 +12,10 @@ import org.raftbroker.config.ConfigSection;
  * {@code tailBytes}.
  *
  * @param tailBytes maximum memory for caching the newest messages of all subjects with
- *     subscriptions; 256 KiB to 16 GiB, default a seventh of the heap, but at least 32 MiB.
+ *     subscriptions; 256 KiB to 16 GiB, default a fourteenth of the heap, but at least 16 MiB.
  *     Subscriptions that keep up read from this cache instead of the store. The oldest messages are
  *     dropped first
- * @param subjectTailBytes maximum tail memory per subject; a quarter of the total, so that one busy
+ * @param subjectTailBytes maximum tail memory per subject; half of the total, so that one busy
  *     subject cannot use all of it
  * @param readBytes maximum size of one store read for a lagging subscription; 256 KiB. A single
  *     message may be larger. Larger reads catch up faster. All subscriptions together have at most
@@ -39,10 +39,9 @@ public record DeliveryConfig(
           Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8)),
           Duration.ofSeconds(10));
 
-  public static DeliveryConfig read(ConfigSection yaml, long heapBytes) {
-    long ifAbsent = Math.max(DEFAULT.tailBytes, heapBytes / 7 / MIB * MIB);
-    long tailBytes = yaml.bytes("tailBytes", ifAbsent, 256 * KIB, 16 * GIB);
+  public static DeliveryConfig read(ConfigSection yaml, long defaultTailBytes) {
+    long tailBytes = yaml.bytes("tailBytes", defaultTailBytes, 256 * KIB, 16 * GIB);
     return new DeliveryConfig(
-        tailBytes, tailBytes / 4, DEFAULT.readBytes, DEFAULT.readThreads, DEFAULT.progressInterval);
+        tailBytes, tailBytes / 2, DEFAULT.readBytes, DEFAULT.readThreads, DEFAULT.progressInterval);
   }
 }

@@ -4,4 +4,7 @@ package org.raftbroker.engine.subscription;
 public interface DeliveryObserver {
   /** Called when a batch of messages has been handed to a subscription's transport. */
   void onDelivered(int messages, long frameBytes);
+
+  /** Called on any thread with the number of subscriptions that missed a broadcast. */
+  default void onBroadcastDropped(int subscriptions) {}
 }

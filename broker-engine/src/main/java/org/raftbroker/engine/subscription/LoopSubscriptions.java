@@ -5,7 +5,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.raftbroker.message.BrokerException;
 
@@ -15,17 +14,11 @@ import org.raftbroker.message.BrokerException;
  * most one hand-off. Thread-safe, unless stated otherwise.
  */
 final class LoopSubscriptions {
-  /**
-   * Maximum size of broadcasts queued for the event loop. Above this limit, broadcasts to the
-   * loop's clients are dropped.
-   */
-  private static final long MAX_WAITING_BROADCAST_BYTES = 4 << 20;
 
   private final Executor loop;
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private final Runnable drainAll = this::drainAll;
   private final AtomicBoolean drainScheduled = new AtomicBoolean();
-  private final AtomicLong waitingBroadcastBytes = new AtomicLong();
 
   LoopSubscriptions(Executor loop) {
     this.loop = loop;
@@ -70,33 +63,6 @@ final class LoopSubscriptions {
         subscription.progress();
       }
     }
-  }
-
-  /**
-   * Queues a broadcast frame for the subscriptions that were ready when last checked, and returns
-   * the number of those subscriptions.
-   */
-  int broadcast(byte[] frame) {
-    int ready = 0;
-    for (Subscription subscription : subscriptions) {
-      if (!subscription.isPeerSubscription() && !subscription.isStalled()) {
-        ready++;
-      }
-    }
-    if (ready == 0) {
-      return 0;
-    }
-    long waiting = waitingBroadcastBytes.addAndGet(frame.length);
-    if (waiting > MAX_WAITING_BROADCAST_BYTES && waiting > frame.length) {
-      waitingBroadcastBytes.addAndGet(-frame.length);
-      return 0;
-    }
-    onLoop(
-        () -> {
-          waitingBroadcastBytes.addAndGet(-frame.length);
-          subscriptions.forEach(subscription -> subscription.broadcast(frame));
-        });
-    return ready;
   }
 
   void end(BrokerException reason, Predicate<Subscription> which) {

@@ -30,9 +30,9 @@ public interface Outbound {
 
   /**
    * Sends an encoded {@code MessageResponse} with ID 0: an ephemeral message, or a pattern
-   * subscription's progress frame.
+   * subscription's progress frame. Returns false if it was dropped for lack of memory.
    */
-  void sendBroadcast(byte[] frame);
+  boolean sendBroadcast(byte[] frame);
 
   /** Sends a progress frame: everything up to {@code headId} has been sent. */
   void sendProgress(long headId);

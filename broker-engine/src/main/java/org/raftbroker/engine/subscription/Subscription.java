@@ -10,6 +10,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * One client's subscription, implemented as a cursor (a subject and the next ID) without a queue.
@@ -165,12 +166,8 @@ public final class Subscription {
     }
   }
 
-  /** Sends an ephemeral message, unless the transport is not ready. */
-  void broadcast(byte[] frame) {
-    if (!isPeerSubscription() && isReady()) {
-      outbound.sendBroadcast(frame);
-      outbound.flush();
-    }
+  Outbound outbound() {
+    return outbound;
   }
 
   void end(BrokerException reason) {
@@ -200,11 +197,6 @@ public final class Subscription {
    */
   boolean isPeerSubscription() {
     return whom == For.NODE;
-  }
-
-  /** Returns whether the transport was not ready at the last check. Thread-safe. */
-  boolean isStalled() {
-    return stalled;
   }
 
   /** Returns how many IDs the subscription is behind the head. Thread-safe. */
@@ -252,31 +244,21 @@ public final class Subscription {
     long fromId = nextId;
     int maxBytes = readBytes;
     reading = true;
-    ReadThreads.Permits here = context.reads().here;
-    try {
-      here.read(tenant(), () -> readFromSource(here, fromId, maxBytes));
-    } catch (RejectedExecutionException e) {
-      end(subject.rejection(e));
-    }
+    context.reads().here.execute(tenant(), permit -> readFromSource(permit, fromId, maxBytes));
   }
 
   /** Runs on a read thread. Reads the local store, or waits for the archive or another node. */
-  private void readFromSource(ReadThreads.Permits here, long fromId, int maxBytes) {
+  private void readFromSource(FairLimiter.Permit here, long fromId, int maxBytes) {
     if (subject.shard().isStoredLocally(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
       return;
     }
-    here.leave();
-    ReadThreads.Permits elsewhere = context.reads().elsewhere;
-    try {
-      elsewhere.read(tenant(), () -> readRun(elsewhere, fromId, maxBytes));
-    } catch (RejectedExecutionException e) {
-      var unused = onExecutor(() -> end(subject.rejection(e)));
-    }
+    here.release();
+    context.reads().elsewhere.execute(tenant(), permit -> readRun(permit, fromId, maxBytes));
   }
 
   /** Reads one batch of messages. Runs on a read thread. */
-  private void readRun(ReadThreads.Permits permits, long fromId, int maxBytes) {
+  private void readRun(FairLimiter.Permit permit, long fromId, int maxBytes) {
     CompletableFuture<MessageRange> read;
     try {
       read =
@@ -290,25 +272,25 @@ public final class Subscription {
         read.whenComplete(
             (run, failure) -> {
               BrokerException rejection = failure == null ? null : subject.rejection(failure);
-              handOver(permits, rejection == null ? () -> send(run) : () -> end(rejection));
+              handOver(permit, rejection == null ? () -> send(run) : () -> end(rejection));
             });
   }
 
   /**
    * Passes a read result to the transport's executor. Runs on the thread that performed the read.
    */
-  private void handOver(ReadThreads.Permits permits, Runnable result) {
+  private void handOver(FairLimiter.Permit permit, Runnable result) {
     boolean accepted =
         onExecutor(
             () -> {
               try {
                 result.run();
               } finally {
-                permits.leave();
+                permit.release();
               }
             });
     if (!accepted) {
-      permits.leave();
+      permit.release();
     }
   }
 

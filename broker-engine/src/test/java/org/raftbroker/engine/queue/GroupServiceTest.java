@@ -37,7 +37,8 @@ final class GroupServiceTest {
     try (TestShard original = new TestShard(directory.resolve("0"));
         TestShard copy = new TestShard(directory.resolve("1"), 1, InstantSource.system())) {
       var shards = new ReplicatedShards(Layout.of(2), List.of(original.shard, copy.shard)::get);
-      Dispatchers dispatchers = new Dispatchers(shards, original, original.timer, 1 << 20);
+      Dispatchers dispatchers =
+          new Dispatchers(shards, original, original.timer, 1 << 20, 24 << 20);
       Group changed = group("changed", 1);
       List<Group> wanted = List.of(changed.withSeek(0, 2), group("created", 3), group("kept", 4));
       store(original, wanted);
@@ -59,7 +60,7 @@ final class GroupServiceTest {
   @Test
   void countsAreEstimatedUnderAnOldLeader(@TempDir Path directory) {
     try (TestShard node = new TestShard(directory);
-        Dispatchers own = new Dispatchers(node.shards, node, node.timer, 1 << 20)) {
+        Dispatchers own = new Dispatchers(node.shards, node, node.timer, 1 << 20, 24 << 20)) {
       store(node, List.of(group("jobs", 1)));
       var current = new LeaderRouter("n1", node.shards, own, node, node.timer);
       var old = new LeaderRouter("n2", node.shards, own, new OldLeader(), node.timer);

@@ -41,7 +41,7 @@ class LeaderRouterTest {
 
   private GroupResponse askLeaderThatRejectsOnce(Reason reason) {
     try (TestShard n1 = new TestShard(directory);
-        Dispatchers own = new Dispatchers(n1.shards, n1, n1.timer, 1 << 20)) {
+        Dispatchers own = new Dispatchers(n1.shards, n1, n1.timer, 1 << 20, 24 << 20)) {
 
       return new LeaderRouter("n2", n1.shards, own, new RejectsOnce(reason), n1.timer)
           .ask(0, GroupRequest.newBuilder())

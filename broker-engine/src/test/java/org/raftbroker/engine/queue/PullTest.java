@@ -33,7 +33,8 @@ final class PullTest {
   @EnumSource(names = {"LEVEL_TOO_LOW", "REPLICA_UNAVAILABLE"})
   void isRejectedUntilEveryLeaderSupportsIt(Reason reason, @TempDir Path directory) {
     try (TestShard node = new TestShard(directory);
-        Dispatchers dispatchers = new Dispatchers(node.shards, node, node.timer, 1 << 20)) {
+        Dispatchers dispatchers =
+            new Dispatchers(node.shards, node, node.timer, 1 << 20, 24 << 20)) {
       var leaders = new LeaderRouter("n1", node.shards, dispatchers, node, node.timer);
       ThrowingCallable pull =
           () -> new Pull(leaders, node.timer, WORKER, GROUP, 300_000, bytes -> {});

@@ -456,7 +456,7 @@ final class CursorDeliveryTest {
     stalled.awaitReceived(1);
     byte[] frame = {1, 2, 3};
 
-    int reached = delivery.broadcast(ORDERS, frame);
+    int reached = delivery.broadcast(ORDERS, frame).join();
 
     assertThat(reached).isEqualTo(1);
     assertThat(ready.broadcasts()).containsExactly(frame);
@@ -464,7 +464,7 @@ final class CursorDeliveryTest {
     assertThat(other.broadcasts()).isEmpty();
     stalled.allow(1);
     stalled.awaitReceived(2);
-    assertThat(delivery.broadcast(new Subject("nobody.listens"), frame)).isZero();
+    assertThat(delivery.broadcast(new Subject("nobody.listens"), frame).join()).isZero();
   }
 
   @Test
@@ -474,12 +474,26 @@ final class CursorDeliveryTest {
     byte[] frame = new byte[1024 * KIB];
     CountDownLatch busy = loop.hold();
 
-    int reached = IntStream.range(0, 100).map(i -> delivery.broadcast(ORDERS, frame)).sum();
+    var reached = IntStream.range(0, 100).mapToObj(i -> delivery.broadcast(ORDERS, frame)).toList();
     busy.countDown();
 
-    assertThat(reached).isEqualTo(4);
-    assertThat(client.broadcasts()).hasSize(4);
-    assertThat(delivery.broadcast(ORDERS, new byte[16 * 1024 * KIB])).isEqualTo(1);
+    assertThat(reached.stream().mapToInt(CompletableFuture::join).sum()).isEqualTo(8);
+    assertThat(client.broadcasts()).hasSize(8);
+    assertThat(delivery.broadcast(ORDERS, new byte[16 * 1024 * KIB]).join()).isEqualTo(1);
+  }
+
+  /** Regression test: broadcasts were counted before the event loop dropped them. */
+  @Test
+  void broadcastCountsOnlyWhatTheTransportAccepted() {
+    var client = new ReceivingClient(loop, 2).subscribe(delivery, ORDERS, new Start.New());
+    CountDownLatch busy = loop.hold();
+
+    var reached =
+        IntStream.range(0, 4).mapToObj(i -> delivery.broadcast(ORDERS, new byte[1])).toList();
+    busy.countDown();
+
+    assertThat(reached).extracting(CompletableFuture::join).containsExactly(1, 1, 0, 0);
+    assertThat(client.broadcasts()).hasSize(2);
   }
 
   @Test

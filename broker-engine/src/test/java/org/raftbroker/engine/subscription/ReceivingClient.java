@@ -182,11 +182,12 @@ public final class ReceivingClient implements Outbound {
   }
 
   @Override
-  public void sendBroadcast(byte[] frame) {
+  public boolean sendBroadcast(byte[] frame) {
     checkOpen();
     broadcasts.add(frame);
     unflushed++;
     allowed--;
+    return true;
   }
 
   @Override

@@ -27,8 +27,8 @@ import org.raftbroker.config.ConfigSection;
  *     cluster has such a backup
  * @param maxStepMessages maximum number of messages archived per step, rounded to whole log
  *     entries; fixed at 20,000
- * @param maxStepBytes maximum number of bytes archived per step; fixed at 8 MiB. Each archiver
- *     holds this much in memory, and there is one archiver per shard that this node leads
+ * @param maxStepBytes maximum number of bytes archived per step; fixed at 8 MiB. Steps are smaller
+ *     if the memory budget requires it
  */
 public record ArchiveConfig(
     boolean enabled,

@@ -10,6 +10,7 @@ import org.raftbroker.storage.Catalog;
 /**
  * Dependencies shared by a node's archivers.
  *
+ * @param heapBytes the heap budget for the batches of all shards
  * @param mayWrite whether a shard's log is known to contain everything that the databases contain;
  *     throws an {@code ArchiveException} if a database prevents the comparison
  * @param snapshotMillis for a shard, the log time before which its metadata snapshot records all
@@ -23,6 +24,7 @@ public record ArchiveContext(
     Catalog catalog,
     Ownership ownership,
     ArchiveConfig config,
+    long heapBytes,
     IntPredicate mayWrite,
     IntToLongFunction snapshotMillis,
     LongSupplier lastBackupMillis,

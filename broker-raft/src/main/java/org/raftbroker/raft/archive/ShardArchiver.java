@@ -54,9 +54,6 @@ final class ShardArchiver {
    */
   private static final int RUN_BYTES = 250;
 
-  /** Heap budget, across all shards, for batches that are waiting for the archive to fsync. */
-  private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
-
   /** Maximum number of subjects per removal batch. A batch costs about two log entries. */
   private static final int MAX_REMOVALS = 4_096;
 
@@ -215,13 +212,14 @@ final class ShardArchiver {
   /** Writes the next part of the backlog to the archive. */
   private StepResult write(long archivedIndex) {
     Written last = written.peekLast();
-    if (written.stream().mapToLong(Written::heapBytes).sum()
-        >= MAX_UNSETTLED_BYTES / shard.range().modulus()) {
+    long heapBytes = context.heapBytes() / shard.range().modulus();
+    long stepBytes = Math.min(config.maxStepBytes(), heapBytes / 4);
+    // The rest of the budget is for batches that are waiting for the archive to fsync.
+    if (written.stream().mapToLong(Written::heapBytes).sum() >= heapBytes - stepBytes) {
       return StepResult.IDLE;
     }
     long afterIndex = last == null ? archivedIndex : last.upToIndex;
-    List<BacklogRange> runs =
-        reader.backlog(afterIndex, config.maxStepMessages(), config.maxStepBytes());
+    List<BacklogRange> runs = reader.backlog(afterIndex, config.maxStepMessages(), stepBytes);
     if (runs.isEmpty()) {
       return StepResult.IDLE;
     }
@@ -262,7 +260,7 @@ final class ShardArchiver {
     boolean full =
         runs.stream().mapToLong(run -> Math.max(1, run.messages())).sum()
                 >= config.maxStepMessages()
-            || runs.stream().mapToLong(BacklogRange::bytes).sum() >= config.maxStepBytes();
+            || runs.stream().mapToLong(BacklogRange::bytes).sum() >= stepBytes;
     return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 

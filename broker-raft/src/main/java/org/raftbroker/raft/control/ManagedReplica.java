@@ -477,11 +477,6 @@ public abstract class ManagedReplica
   }
 
   @Override
-  public long maxPendingBytes(int shards) {
-    return data.budget().pendingBytes(shards);
-  }
-
-  @Override
   public boolean isNearlyFull() {
     return health.isNearlyFull();
   }

@@ -49,9 +49,9 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, totalBytes / 32 / shards);
   }
 
-  /** Returns the maximum size of unacknowledged messages per shard on this node. */
-  public long pendingBytes(int shards) {
-    return Math.max(MIB, reserveBytes / 16 / shards);
+  /** Returns the maximum size of unacknowledged messages on this node. */
+  public long pendingBytes() {
+    return Math.max(MIB, reserveBytes / 16);
   }
 
   /** Returns the space available for one compaction. */

@@ -49,7 +49,7 @@ final class RaftSettings {
   private static final int HEAP_BYTES_PER_ENTRY = 110;
 
   /** Minimum log segment size. Smaller segments would roll over too often. */
-  private static final int MIN_SEGMENT_BYTES = 256 << 10;
+  private static final int MIN_SEGMENT_BYTES = 32 << 10;
 
   /**
    * Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync
@@ -139,12 +139,14 @@ final class RaftSettings {
   }
 
   /**
-   * Sets the segment size so that all cached segments fit in the memory budget. Applies to replicas
-   * that start afterwards.
+   * Sets the segment size so that all cached segments fit in three quarters of the memory budget.
+   * Applies to replicas that start afterwards.
    */
   static void divideMemory(RaftProperties properties, RaftConfig config, int shards) {
     long share =
         config.logMemoryBytes()
+            / 4
+            * 3
             / ((1L + CLOSED_SEGMENTS_IN_MEMORY) * HEAP_BYTES_PER_FILE_BYTE * shards);
     long segmentBytes = Math.min(config.segmentBytes(), Math.max(share, MIN_SEGMENT_BYTES));
     Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));

@@ -47,7 +47,7 @@ final class DiskBudgetTest {
     DiskBudget budget = of(20 * GIB);
 
     assertThat(budget.logBytes(1)).isGreaterThanOrEqualTo(RaftConfig.DEFAULT.snapshotEveryBytes());
-    assertThat(budget.pendingBytes(1))
+    assertThat(budget.pendingBytes())
         .isGreaterThanOrEqualTo(GroupCommitConfig.DEFAULT.maxPendingBytes());
   }
 

@@ -995,6 +995,7 @@ final class ArchivingTest {
                   new CrashingCatalog(),
                   new Claimed(),
                   config,
+                  64 << 20,
                   shard -> mayWrite,
                   shard -> snapshotMillis,
                   () -> lastBackupMillis,

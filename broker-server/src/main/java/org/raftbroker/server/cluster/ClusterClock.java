@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.clock.ClockVote;
 import org.raftbroker.cluster.clock.ClusterTime;
 import org.raftbroker.proto.cluster.ClockReading;
+import org.raftbroker.proto.cluster.ReadClockRequest;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,7 +64,7 @@ public final class ClusterClock implements InstantSource {
   private volatile Known known;
   private volatile boolean compared;
   private volatile boolean wasUnconfirmed;
-  private volatile boolean confirmsDowntime = true;
+  private volatile boolean holdsJumps = true;
   private volatile long logAheadMillis;
 
   // Whether the cluster time has been established. While false, each comparison recomputes the time
@@ -125,13 +126,15 @@ public final class ClusterClock implements InstantSource {
     maintenance.repeat("clock-saving", PERIOD, PERIOD, this::save);
   }
 
-  /**
-   * Disables the clock confirmation that follows a long downtime, so that a development node starts
-   * without delay.
-   */
-  public void skipConfirmation() {
+  /** Makes the cluster time follow every jump of most clocks, as a laptop that sleeps needs. */
+  public void trustClocks() {
     beforeRestart = null;
-    confirmsDowntime = false;
+    holdsJumps = false;
+  }
+
+  /** Ends the hold after the clock jump that this node has observed, if any. */
+  public synchronized void acceptJump() {
+    known = new Known(known.time.accepted(), known.correction);
   }
 
   @Override
@@ -192,11 +195,14 @@ public final class ClusterClock implements InstantSource {
    * comparison yet.
    */
   private boolean hasUnseenLog() {
-    return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
+    return !isEstablished && holdsJumps && beforeRestart == null && logMillis.getAsLong() > 0;
   }
 
   /** Returns this node's clock reading, for a peer that is comparing clocks. */
-  public ClockReading reading() {
+  public ClockReading reading(ReadClockRequest request) {
+    if (request.getAcceptJump()) {
+      acceptJump();
+    }
     return ClockReading.newBuilder()
         .setMillis(own.millis())
         .setClusterMillis(isEstablished ? millis() : 0)
@@ -236,7 +242,7 @@ public final class ClusterClock implements InstantSource {
           .formatted(relative(offset), ClusterTime.CONFIRMATION.toSeconds());
     }
     if (offset != 0) {
-      return "the clocks have jumped, and are %s the cluster time; correct them, or the cluster time %s once they have been stable for %s minutes"
+      return "the clocks have jumped, and are %s the cluster time; correct them, or run 'brokerctl cluster accept-clock' if they are right; otherwise the cluster time %s once they have been stable for %s minutes"
           .formatted(
               relative(offset),
               offset > 0 ? "steps forward, which expires messages," : "slows down",
@@ -329,13 +335,14 @@ public final class ClusterClock implements InstantSource {
     if (isIsolated && isEstablished) {
       return; // without responses, the last result stays valid
     }
-    if (beforeRestart == null && confirmsDowntime && newestEntryMillis > 0) {
+    if (beforeRestart == null && holdsJumps && newestEntryMillis > 0) {
       beforeRestart = new SavedTime(newestEntryMillis, 0); // a restored node has no saved time
     }
     SavedTime last = beforeRestart;
     long pastMillis = Math.max(newestEntryMillis, last == null ? 0 : last.millis());
     long correction = ClockVote.correction(ahead, pastMillis - now);
-    ClusterTime time = next(known.time.advance(nanos, now + correction), responses, pastMillis);
+    ClusterTime advanced = known.time.advance(nanos, now + correction);
+    ClusterTime time = next(holdsJumps ? advanced : advanced.accepted(), responses, pastMillis);
     known = new Known(time, correction);
     wasUnconfirmed |= !time.isConfirmed();
     logAheadMillis = newestEntryMillis - time.millis();

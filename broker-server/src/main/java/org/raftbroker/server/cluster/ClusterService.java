@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
@@ -27,7 +28,7 @@ import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
 public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final Supplier<BootstrapResponse> self;
   private final CurrentMap current;
-  private final Supplier<ClockReading> clock;
+  private final Function<ReadClockRequest, ClockReading> clock;
   private final Consumer<Member> contacts;
   private final RecoveryCalls recovery;
 
@@ -44,7 +45,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
       Supplier<BootstrapResponse> self,
       CurrentMap current,
       Consumer<Member> contacts,
-      Supplier<ClockReading> clock,
+      Function<ReadClockRequest, ClockReading> clock,
       RecoveryCalls recovery) {
     this.recovery = recovery;
     this.clock = clock;
@@ -78,7 +79,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   @Override
   public void readClock(ReadClockRequest request, StreamObserver<ClockReading> response) {
-    response.onNext(clock.get());
+    response.onNext(clock.apply(request));
     response.onCompleted();
   }
 

@@ -53,6 +53,10 @@ public record NodeConfig(
     ConsoleConfig console,
     TracingConfig tracing,
     ShutdownConfig shutdown) {
+  /** The heap size, capped so that the defaults derived from it stay within their ranges. */
+  private static final long HEAP_BYTES =
+      Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
+
   /** A placeholder for an unknown member while the configuration is read. Never used afterwards. */
   private static final Member NOBODY =
       new Member("", Addresses.NONE, Addresses.NONE, Addresses.NONE);
@@ -76,7 +80,7 @@ public record NodeConfig(
 
   private static NodeConfig read(ConfigSection yaml, Map<String, String> environment) {
     ClusterConfig cluster = ClusterConfig.read(yaml.section("cluster"));
-    NodeIdentity node = NodeIdentity.read(yaml.section("node"));
+    NodeIdentity node = NodeIdentity.read(yaml.section("node"), cluster);
     checkIdentity(yaml.section("node"), node, cluster);
     Optional<Member> self = find(node, cluster);
     ListenConfig listen = ListenConfig.read(yaml.section("listen"), self.orElse(NOBODY));
@@ -84,9 +88,7 @@ public record NodeConfig(
     ConfigSection membership = yaml.section("membership");
     boolean hasGossip = self.map(Member::gossip).isPresent();
     MembershipConfig provider = MembershipConfig.read(membership, hasGossip);
-    // Cap the heap size used to derive default cache sizes, so that the defaults stay within their
-    // allowed ranges.
-    long heapBytes = Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
+
     JGroupsConfig jgroups =
         JGroupsConfig.read(membership.section("jgroups"), cluster.gossipAddresses());
     SerfConfig serf = SerfConfig.read(membership.section("serf"));
@@ -96,9 +98,11 @@ public record NodeConfig(
             environment,
             node.id(),
             provider.provider() != MembershipConfig.Provider.STATIC);
-    GroupCommitConfig groupCommit = GroupCommitConfig.read(yaml.section("groupCommit"));
-    RaftConfig raft = RaftConfig.read(yaml.section("raft"));
-    StoreConfig store = StoreConfig.read(yaml.section("store"), heapBytes);
+    GroupCommitConfig groupCommit =
+        GroupCommitConfig.read(
+            yaml.section("groupCommit"), MemoryPlan.defaultPublishes(HEAP_BYTES));
+    RaftConfig raft = RaftConfig.read(yaml.section("raft"), MemoryPlan.defaultLog(HEAP_BYTES));
+    StoreConfig store = StoreConfig.read(yaml.section("store"), HEAP_BYTES);
     NodeConfig config =
         new NodeConfig(
             cluster,
@@ -116,7 +120,7 @@ public record NodeConfig(
             ArchiveConfig.read(yaml.section("archive")),
             CassandraConfig.read(yaml.section("cassandra")),
             PostgresConfig.read(yaml.section("postgres")),
-            DeliveryConfig.read(yaml.section("delivery"), heapBytes),
+            DeliveryConfig.read(yaml.section("delivery"), MemoryPlan.defaultTail(HEAP_BYTES)),
             LimitsConfig.read(yaml.section("limits")),
             PlacementConfig.read(yaml.section("placement")),
             UpgradeConfig.read(yaml.section("upgrade")),
@@ -128,24 +132,38 @@ public record NodeConfig(
       yaml.section("restore")
           .problem("fromDatabases", "requires archive.enabled, as does --recover-from-archive");
     }
-    checkHeap(yaml.section("raft"), "logMemoryBytes", config.raft.logMemoryBytes());
-    checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());
-    checkHeap(yaml.section("delivery"), "tailBytes", config.delivery.tailBytes());
+    config.checkMemory(yaml);
     return config;
   }
 
+  /** Returns the division of this process's memory. */
+  public MemoryPlan memory() {
+    return MemoryPlan.of(
+        HEAP_BYTES,
+        raft.logMemoryBytes() + delivery.tailBytes() + groupCommit.maxPendingBytes(),
+        archive.enabled());
+  }
+
   /**
-   * Checks that a memory setting does not exceed half of the heap. The full amount may be in use at
-   * once, including during log replay after a crash, so a larger value could cause a crash loop.
+   * Checks that the memory settings fit. The full amounts may be in use at once, including during
+   * log replay after a crash, so larger values could cause a crash loop.
    */
-  private static void checkHeap(ConfigSection yaml, String key, long bytes) {
-    long max = Runtime.getRuntime().maxMemory() / 2;
-    if (bytes > max) {
-      yaml.problem(
-          key,
-          "must be at most half the heap size, that is, at most "
-              + (max / ConfigSection.MIB)
-              + " MiB; to allow more, increase BROKER_MEMORY");
+  private void checkMemory(ConfigSection yaml) {
+    if (memory().settings() > MemoryPlan.maxSettings(HEAP_BYTES)) {
+      yaml.section("raft")
+          .problem(
+              "logMemoryBytes",
+              "totals %s MiB with delivery.tailBytes and groupCommit.maxPendingBytes, but the heap allows %s MiB; lower them, or increase BROKER_MEMORY"
+                  .formatted(
+                      memory().settings() / ConfigSection.MIB,
+                      MemoryPlan.maxSettings(HEAP_BYTES) / ConfigSection.MIB));
+    }
+    if (store.writeBufferBytes() > HEAP_BYTES / 2) {
+      yaml.section("store")
+          .problem(
+              "writeBufferBytes",
+              "must be at most half the heap size, that is, at most %s MiB; to allow more, increase BROKER_MEMORY"
+                  .formatted(HEAP_BYTES / 2 / ConfigSection.MIB));
     }
   }
 

@@ -22,12 +22,19 @@ import org.raftbroker.config.ConfigSection;
  * @param addresses the addresses set in this section, keyed by setting name
  * @param warmUp maximum JIT warm-up time before the node reports that it is ready; 0 s to 1 m,
  *     default 5 s
+ * @param trustClock whether the cluster time follows a jump of most clocks immediately; by default,
+ *     only in a development cluster, whose members are all on loopback
  */
 public record NodeIdentity(
-    String id, String zone, Path dataDir, Map<String, Address> addresses, Duration warmUp) {
+    String id,
+    String zone,
+    Path dataDir,
+    Map<String, Address> addresses,
+    Duration warmUp,
+    boolean trustClock) {
   private static final Duration DEFAULT_WARM_UP = Duration.ofSeconds(5);
 
-  static NodeIdentity read(ConfigSection yaml) {
+  static NodeIdentity read(ConfigSection yaml, ClusterConfig cluster) {
     String id = yaml.text("id", "");
     if (id.isEmpty()) {
       yaml.problem("id", "missing; specify this node's member ID");
@@ -46,7 +53,8 @@ public record NodeIdentity(
     if (!zone.matches("[A-Za-z0-9._-]{0,63}")) {
       yaml.problem("zone", "must be at most 63 characters from A-Z, a-z, 0-9, '.', '_' and '-'");
     }
-    return new NodeIdentity(id, zone, dataDir, addresses, warmUp);
+    boolean isLocal = cluster.members().stream().allMatch(member -> member.raft().isLoopback());
+    return new NodeIdentity(id, zone, dataDir, addresses, warmUp, yaml.flag("trustClock", isLocal));
   }
 
   /**

@@ -25,10 +25,12 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.cluster.ClusterService;
+import org.raftbroker.server.config.MemoryPlan;
 import org.raftbroker.server.grpc.admin.AdminService;
 import org.raftbroker.server.grpc.broker.BrokerService;
 import org.raftbroker.server.grpc.call.Authentication;
 import org.raftbroker.server.grpc.call.ClientCertificates;
+import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.grpc.call.PeersOnly;
 import org.raftbroker.server.grpc.call.RequestMarshaller;
@@ -41,6 +43,7 @@ import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.server.transport.ResponseBudget;
 import org.raftbroker.tls.NodeCertificates;
 
 /**
@@ -68,11 +71,12 @@ public final class GrpcServer {
   private final HealthStatusManager health = new HealthStatusManager();
   private final Server server;
   private final CallBudget budget;
-  private final ConnectionLimit connections = ConnectionLimit.ofThisProcess(GrpcServer::isIdle);
+  private final ConnectionLimit connections;
 
   public GrpcServer(
       Address listen,
       LimitsConfig limits,
+      MemoryPlan memory,
       EventLoops loops,
       BrokerService broker,
       AdminService admin,
@@ -84,6 +88,7 @@ public final class GrpcServer {
     this(
         listen,
         limits,
+        memory,
         loops,
         broker,
         List.of(admin.definition(limits, loops, observer)),
@@ -101,17 +106,29 @@ public final class GrpcServer {
   public GrpcServer(
       Address listen,
       LimitsConfig limits,
+      MemoryPlan memory,
       EventLoops loops,
       BrokerService broker,
       @Nullable NodeCertificates certificates,
       Access access,
       RequestObserver observer) {
-    this(listen, limits, loops, broker, List.of(), List.of(), certificates, access, observer);
+    this(
+        listen,
+        limits,
+        memory,
+        loops,
+        broker,
+        List.of(),
+        List.of(),
+        certificates,
+        access,
+        observer);
   }
 
   private GrpcServer(
       Address listen,
       LimitsConfig limits,
+      MemoryPlan memory,
       EventLoops loops,
       BrokerService broker,
       List<ServerServiceDefinition> forClients,
@@ -120,7 +137,14 @@ public final class GrpcServer {
       Access access,
       RequestObserver observer) {
     this.broker = broker;
-    this.budget = new CallBudget(loops);
+    this.budget =
+        new CallBudget(
+            loops,
+            memory.calls(),
+            memory.responses(),
+            limits.maxTransportBytes(),
+            cause -> ErrorStatus.of(cause).proto());
+    this.connections = ConnectionLimit.ofThisProcess(memory.connections(), GrpcServer::isIdle);
     ClientCertificates ofClients = new ClientCertificates(certificates);
     Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
     Function<BindableService, ServerServiceDefinition> standard =
@@ -174,9 +198,8 @@ public final class GrpcServer {
     return connections;
   }
 
-  /** Returns how many bytes are reserved for the unread responses of fetches and subscriptions. */
-  public long unreadBytes() {
-    return budget.unreadBytes();
+  public ResponseBudget responses() {
+    return budget.responses();
   }
 
   private static boolean isIdle(Channel connection) {

@@ -85,6 +85,9 @@ public final class BrokerMetrics
       counter("broker.messages.delivered", "Stored messages sent to subscriptions and workers");
   private final Counter deliveredBytes =
       counter("broker.delivered.bytes", "Encoded bytes sent to subscriptions and workers");
+  private final Counter droppedBroadcasts =
+      counter(
+          "broker.broadcasts.dropped", "Broadcasts not sent to a subscription that was not ready");
   private final Counter commitRetries =
       counter("broker.commit.retries", "Unacknowledged submissions that this node retried");
   private final Timer commitDuration =
@@ -291,6 +294,14 @@ public final class BrokerMetrics
         () -> expires.get().getEpochSecond());
   }
 
+  /** Registers a gauge for the publishes that flow control holds back. Call once. */
+  public void watchWaitingPublishes(LongSupplier requests) {
+    gauge(
+        "broker.publishes.waiting",
+        "Publish calls and stream frames that wait for pending publishes to commit",
+        requests::getAsLong);
+  }
+
   /** Registers a gauge for the response bytes that clients have not read yet. Call once. */
   public void watchUnread(LongSupplier bytes) {
     gauge(
@@ -377,6 +388,11 @@ public final class BrokerMetrics
   @Override
   public void onError(String method, Status.Code code, String reason) {
     errors.count(method, code, reason);
+  }
+
+  @Override
+  public void onBroadcastDropped(int subscriptions) {
+    droppedBroadcasts.increment(subscriptions);
   }
 
   @Override

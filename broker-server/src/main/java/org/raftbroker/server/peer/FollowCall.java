@@ -233,7 +233,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     }
 
     @Override
-    public void sendBroadcast(byte[] frame) {
+    public boolean sendBroadcast(byte[] frame) {
       throw new IllegalStateException("broadcasts cannot be forwarded over a peer subscription");
     }
 

@@ -48,12 +48,11 @@ public record PeerBroadcast(
               .exceptionally(unreachable -> new Reach(0, 1));
       reach = reach.thenCombine(there, Reach::plus);
     }
-    Reach here = new Reach(deliver(message), 0);
-    return reach.thenApply(here::plus);
+    return reach.thenCombine(deliver(message), (there, here) -> there.plus(new Reach(here, 0)));
   }
 
   /** Delivers a peer's message to this node's subscriptions; returns how many received it. */
-  int deliverLocally(PublishRequest hop) {
+  CompletableFuture<Integer> deliverLocally(PublishRequest hop) {
     return deliver(
         new NewMessage(
             new Subject(hop.getSubject()),
@@ -63,12 +62,13 @@ public record PeerBroadcast(
             null));
   }
 
-  private int deliver(NewMessage message) {
+  private CompletableFuture<Integer> deliver(NewMessage message) {
     long nowMillis = clock.millis();
     long expiresAtMillis =
         message.expirationSeconds() == 0 ? 0 : nowMillis + message.expirationSeconds() * 1000L;
     byte[] frame = MessageFrame.encode(message, 0, nowMillis, expiresAtMillis, 0, 0);
-    return delivery.broadcast(message.subject(), frame)
-        + patterns.broadcast(message.subject(), frame);
+    return delivery
+        .broadcast(message.subject(), frame)
+        .thenCombine(patterns.broadcast(message.subject(), frame), Integer::sum);
   }
 }

@@ -227,12 +227,12 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         CallOptions.DEFAULT.withWaitForReady().withDeadlineAfter(AWAIT_MAP_TIMEOUT));
   }
 
-  /** Reads a member's clock. */
-  public CompletableFuture<ClockReading> readClock(String memberId) {
+  /** Reads a member's clock, and optionally tells the member to accept a clock jump. */
+  public CompletableFuture<ClockReading> readClock(String memberId, boolean acceptJump) {
     return ask(
         memberId,
         ClusterGrpc.getReadClockMethod(),
-        ReadClockRequest.getDefaultInstance(),
+        ReadClockRequest.newBuilder().setAcceptJump(acceptJump).build(),
         RESPONSE_TIMEOUT);
   }
 

@@ -165,12 +165,19 @@ public final class PeerService {
 
   private void deliver(PublishRequest hop, StreamObserver<BroadcastResponse> response) {
     try {
-      response.onNext(
-          BroadcastResponse.newBuilder()
-              .setAck(true)
-              .setReached(broadcast.deliverLocally(hop))
-              .build());
-      response.onCompleted();
+      var unused =
+          broadcast
+              .deliverLocally(hop)
+              .whenComplete(
+                  (reached, failure) -> {
+                    if (failure != null) {
+                      response.onError(failure);
+                      return;
+                    }
+                    response.onNext(
+                        BroadcastResponse.newBuilder().setAck(true).setReached(reached).build());
+                    response.onCompleted();
+                  });
     } catch (BrokerException rejection) {
       response.onError(
           Status.INVALID_ARGUMENT.withDescription(rejection.getMessage()).asRuntimeException());

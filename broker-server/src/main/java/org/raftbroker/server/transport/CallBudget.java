@@ -1,5 +1,6 @@
 package org.raftbroker.server.transport;
 
+import com.google.rpc.Status;
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
@@ -19,11 +20,15 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.server.transport.MeteredConnection.Share;
+import org.raftbroker.time.FairLimiter;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,14 +48,14 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   private static final long WARNING_PERIOD_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final int SHED_FRACTION = 32;
 
-  private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
+  private final long maxBytes;
 
   /**
    * The hard memory limit. Normally, only the event loop that serves the largest memory consumer
    * cancels calls. Above this limit, other event loops do not wait for that loop: each may cancel
    * the calls of the largest consumer that it serves.
    */
-  private final long urgentBytes = maxBytes + maxBytes / 4;
+  private final long urgentBytes;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
   private final AtomicLong bytes = new AtomicLong();
@@ -59,6 +64,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final EventLoops loops;
   private final ResponseBudget responses;
+  private final FairLimiter uploads;
+  private final int maxRequestBytes;
+  private final Function<BrokerException, Status> statuses;
+  private final AtomicInteger requestStreams = new AtomicInteger();
 
   private record Ends(@Nullable SocketAddress remote, @Nullable SocketAddress local) {
     static Ends of(Channel channel) {
@@ -66,18 +75,59 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  public CallBudget(EventLoops loops) {
+  /**
+   * Creates the budget.
+   *
+   * @param responseBytes the size of the separate {@link ResponseBudget}
+   * @param maxRequestBytes the largest request that the server accepts
+   * @param statuses converts the errors with which calls are ended
+   */
+  public CallBudget(
+      EventLoops loops,
+      long maxBytes,
+      long responseBytes,
+      int maxRequestBytes,
+      Function<BrokerException, Status> statuses) {
     this.loops = loops;
-    this.responses = new ResponseBudget(maxBytes, loops);
+    this.maxBytes = maxBytes;
+    this.urgentBytes = maxBytes + maxBytes / 4;
+    this.responses = new ResponseBudget(responseBytes, loops);
+    this.uploads = FairLimiter.shared(maxBytes / 4);
+    this.maxRequestBytes = maxRequestBytes;
+    this.statuses = statuses;
   }
 
-  ResponseBudget responses() {
+  /** Returns the part of the budget from which {@link InboundFlow} reserves large requests. */
+  FairLimiter uploads() {
+    return uploads;
+  }
+
+  int maxRequestBytes() {
+    return maxRequestBytes;
+  }
+
+  void countStreams(int more) {
+    requestStreams.addAndGet(more);
+  }
+
+  /** Returns how far each stream of requests may run ahead of its handler. */
+  long readAheadBytes() {
+    return maxBytes / 8 / Math.max(2, requestStreams.get());
+  }
+
+  Status status(BrokerException cause) {
+    return statuses.apply(cause);
+  }
+
+  BrokerException exceededBy(MeteredCall call) {
+    return new BrokerException(
+        call.hasRequest() ? Reason.OVERLOADED : Reason.TOO_MANY_PENDING,
+        "open calls use more than %s bytes on this node, and %s uses the most; open fewer calls at a time, or increase BROKER_MEMORY"
+            .formatted(maxBytes, call.client()));
+  }
+
+  public ResponseBudget responses() {
     return responses;
-  }
-
-  /** Returns how many bytes are reserved for the unread responses of fetches and subscriptions. */
-  public long unreadBytes() {
-    return responses.bytes();
   }
 
   /**
@@ -87,6 +137,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
    * @param maxResets how many streams a client's connection may reset within 10 s
    */
   public void watch(NettyServerBuilder server, int maxResets) {
+    server.flowControlWindow(InboundFlow.WINDOW_BYTES);
     server.addStreamTracerFactory(
         new ServerStreamTracer.Factory() {
           @Override
@@ -221,7 +272,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
           .addKeyValue("client", greediest.client())
           .addKeyValue("limit", maxBytes)
           .log(
-              "open calls use a quarter of the heap; cancelling calls of the client with"
+              "open calls exceed their memory budget; cancelling calls of the client with"
                   + " the highest usage");
     }
   }

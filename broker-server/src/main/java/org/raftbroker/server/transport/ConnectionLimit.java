@@ -40,11 +40,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
    */
   private static final int UNAUTHENTICATED_FRACTION = 8;
 
-  /**
-   * The heap required per allowed connection. An idle connection uses 7 KiB, so idle connections
-   * use at most an eighth of the heap.
-   */
-  private static final int HEAP_BYTES_PER_CONNECTION = 64 * 1024;
+  /** The heap that an idle connection uses. */
+  private static final int HEAP_BYTES_PER_CONNECTION = 7 * 1024;
 
   private final int maxConnections;
   private final String limit;
@@ -68,11 +65,11 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Returns a connection limit derived from the heap size and half of the process's file descriptor
+   * Returns a connection limit derived from a heap budget and half of the process's file descriptor
    * limit.
    */
-  public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
-    long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION;
+  public static ConnectionLimit ofThisProcess(long heapBytes, Predicate<Channel> isIdle) {
+    long byHeap = heapBytes / HEAP_BYTES_PER_CONNECTION;
     // Reserve half of the file descriptors for the store, the log and peer connections, because a
     // shard stops if no descriptors are left.
     long byFiles =
@@ -82,7 +79,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     return new ConnectionLimit(
         (int) Math.min(Integer.MAX_VALUE, Math.min(byHeap, byFiles)),
         byHeap < byFiles
-            ? "16 per MiB of heap; increase the heap to allow more (-Xmx)"
+            ? "determined by the heap size; increase BROKER_MEMORY to allow more"
             : "half of the open file limit; raise it to allow more (ulimit -n)",
         isIdle);
   }

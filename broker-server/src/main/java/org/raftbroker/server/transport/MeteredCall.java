@@ -1,5 +1,7 @@
 package org.raftbroker.server.transport;
 
+import static org.raftbroker.server.transport.InboundFlow.PREFIX_BYTES;
+
 import io.grpc.Context;
 import io.grpc.ServerStreamTracer;
 import io.netty.handler.codec.http2.Http2Stream;
@@ -21,11 +23,10 @@ public final class MeteredCall {
   private static final long FRAME_BYTES = 256;
   private static final long SHARD_BYTES = 2 << 10;
 
-  /** The size of gRPC's message prefix (compression flag and length). */
-  private static final int PREFIX_BYTES = 5;
-
   private final MeteredConnection connection;
   private final Http2Stream stream;
+  private final CallBudget budget;
+  private final InboundFlow inbound;
   private final Buffer requests = new Buffer();
   private final Buffer responses = new Buffer();
   private MeteredConnection.Share share;
@@ -63,7 +64,9 @@ public final class MeteredCall {
     }
   }
 
-  MeteredCall(MeteredConnection connection, Http2Stream stream) {
+  MeteredCall(MeteredConnection connection, Http2Stream stream, CallBudget budget) {
+    this.budget = budget;
+    this.inbound = new InboundFlow(this, connection, budget);
     this.connection = connection;
     this.stream = stream;
     this.share = connection.share(MeteredConnection.UNAUTHENTICATED);
@@ -86,6 +89,7 @@ public final class MeteredCall {
   /** Charges the call to another node, which is trusted to read its responses. */
   public void chargeToPeer(String id) {
     connection.markPeer();
+    inbound.trust();
     chargeTo("peer:" + id);
   }
 
@@ -125,7 +129,9 @@ public final class MeteredCall {
   /** Returns the call's reservation. It shrinks as the client reads, and closes with the call. */
   public ResponseBudget.Reservation reservation() {
     if (reservation == null) {
-      reservation = share.openReservation();
+      reservation =
+          share.openReservation(
+              cause -> connection.loop().execute(() -> connection.reset(this, cause)));
       if (ended) {
         reservation.close();
       }
@@ -151,6 +157,19 @@ public final class MeteredCall {
 
   MeteredConnection.Share share() {
     return share;
+  }
+
+  public InboundFlow inbound() {
+    return inbound;
+  }
+
+  boolean isStream() {
+    return isStream;
+  }
+
+  /** Returns whether the handler has received a request, which may thus have taken effect. */
+  boolean hasRequest() {
+    return requests.start > 0;
   }
 
   Http2Stream stream() {
@@ -203,6 +222,8 @@ public final class MeteredCall {
 
   void end() {
     ended = true;
+    inbound.releaseMemory();
+    budget.countStreams(isStream ? -1 : 0);
     if (reservation != null) {
       reservation.close();
     }
@@ -236,6 +257,7 @@ public final class MeteredCall {
     public void serverCallStarted(ServerCallInfo<?, ?> info) {
       call = MeteredConnection.of(info.getAttributes()).newestCall();
       call.isStream = !info.getMethodDescriptor().getType().clientSendsOneMessage();
+      call.budget.countStreams(call.isStream ? 1 : 0);
     }
 
     @Override

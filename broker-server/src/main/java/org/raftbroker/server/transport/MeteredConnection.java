@@ -1,10 +1,13 @@
 package org.raftbroker.server.transport;
 
+import com.google.rpc.Status;
 import io.grpc.Attributes;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.DefaultHttp2LocalFlowController;
 import io.netty.handler.codec.http2.Http2ConnectionAdapter;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
@@ -13,6 +16,9 @@ import io.netty.handler.codec.http2.Http2FrameListenerDecorator;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.util.concurrent.EventExecutor;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -23,8 +29,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 
 /**
  * Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand.
@@ -123,6 +131,50 @@ final class MeteredConnection extends ChannelDuplexHandler {
     return (long) controller.initialWindowSize() - controller.windowSize(stream);
   }
 
+  /** Sets the inbound window that is restored whenever gRPC has consumed half of it. */
+  void setWindow(Http2Stream stream, int bytes) {
+    changeWindow(
+        stream, flow -> flow.incrementWindowSize(stream, bytes - flow.initialWindowSize(stream)));
+  }
+
+  /** Lets the client send this many bytes in addition to the stream's window, once. */
+  void openWindow(Http2Stream stream, int bytes) {
+    changeWindow(
+        stream,
+        flow -> {
+          float ratio = flow.windowUpdateRatio(stream);
+          flow.incrementWindowSize(stream, bytes);
+          flow.windowUpdateRatio(stream, Math.nextDown(1f)); // forces a WINDOW_UPDATE frame
+          flow.windowUpdateRatio(stream, ratio);
+          flow.incrementWindowSize(stream, -bytes);
+        });
+  }
+
+  private interface WindowChange {
+    void apply(DefaultHttp2LocalFlowController flow) throws Http2Exception;
+  }
+
+  private void changeWindow(Http2Stream stream, WindowChange change) {
+    if (closed || stream.state() == Http2Stream.State.CLOSED) {
+      return;
+    }
+    Http2ConnectionHandler http2 = Objects.requireNonNull(frames).http2;
+    ChannelHandlerContext context = channel.pipeline().context(http2);
+    try {
+      change.apply((DefaultHttp2LocalFlowController) http2.decoder().flowController());
+    } catch (Http2Exception e) {
+      http2.onError(context, true, e);
+    }
+    context.flush();
+  }
+
+  /** Ends a call with an error, and frees its memory without waiting for the client. */
+  void reset(MeteredCall call, BrokerException cause) {
+    if (!closed) {
+      Objects.requireNonNull(frames).reset(call.stream(), budget.status(cause));
+    }
+  }
+
   void watchResponses(MeteredCall call) {
     withUnreadResponses.add(call);
   }
@@ -185,6 +237,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
     Http2ConnectionHandler http2 = channel.pipeline().get(Http2ConnectionHandler.class);
     frames = new Frames(http2, maxResets);
     http2.decoder().frameListener(frames);
+    setWindow(http2.connection().connectionStream(), InboundFlow.MAX_WINDOW_BYTES);
     http2
         .connection()
         .addListener(
@@ -192,7 +245,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
               @Override
               public void onStreamActive(Http2Stream stream) {
                 newestStream = stream.id();
-                callByStream.put(newestStream, new MeteredCall(MeteredConnection.this, stream));
+                callByStream.put(
+                    newestStream, new MeteredCall(MeteredConnection.this, stream, budget));
               }
 
               @Override
@@ -243,8 +297,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
       return bytes;
     }
 
-    ResponseBudget.Reservation openReservation() {
-      return budget.responses().open(flow);
+    ResponseBudget.Reservation openReservation(Consumer<BrokerException> reset) {
+      return budget.responses().open(flow, reset);
     }
 
     /**
@@ -288,20 +342,25 @@ final class MeteredConnection extends ChannelDuplexHandler {
       }
     }
 
-    /** Frees at least a quarter of this share, by cancelling its largest calls if that suffices. */
+    /**
+     * Frees at least a quarter of this share, by ending calls if that suffices: first those that
+     * have not been uploaded yet, and then the largest.
+     */
     void shed() {
       long keptBytes = bytes - Math.max(1, bytes / 4);
       if (owner != unauthenticated && frames != null) {
-        List<MeteredCall> largestFirst =
+        List<MeteredCall> victims =
             callByStream.values().stream()
                 .filter(call -> call.share() == this)
                 .sorted(
-                    Comparator.comparingLong(MeteredCall::bytes)
+                    Comparator.comparing((MeteredCall call) -> call.inbound().isWaiting())
+                        .thenComparingLong(MeteredCall::bytes)
                         .thenComparingInt(call -> call.stream().id())
                         .reversed())
                 .toList();
-        for (int i = 0; i < largestFirst.size() && bytes > keptBytes; i++) {
-          frames.cancel(largestFirst.get(i).stream());
+        for (int i = 0; i < victims.size() && bytes > keptBytes; i++) {
+          MeteredCall call = victims.get(i);
+          reset(call, budget.exceededBy(call));
         }
       }
       if (bytes > keptBytes && this == owner) {
@@ -324,21 +383,29 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
 
     /**
-     * Cancels a call on both sides. The gRPC server sees a cancellation by the client, and the
-     * client sees a stream reset.
+     * Ends a call on both sides. The gRPC server sees a cancellation. The client receives the
+     * status ahead of any queued responses, which are dropped.
      */
-    void cancel(Http2Stream stream) {
+    void reset(Http2Stream stream, Status status) {
       if (stream.state() == Http2Stream.State.CLOSED) {
         return;
       }
       ChannelHandlerContext context = channel.pipeline().context(http2);
+      if (stream.state().localSideOpen()) {
+        var unused =
+            http2
+                .encoder()
+                .frameWriter()
+                .writeHeaders(
+                    context, stream.id(), trailers(stream, status), 0, true, context.newPromise());
+      }
       try {
         super.onRstStreamRead(context, stream.id(), Http2Error.CANCEL.code());
       } catch (Http2Exception e) {
         http2.onError(context, false, e);
       }
       var unused =
-          http2.resetStream(context, stream.id(), Http2Error.CANCEL.code(), context.newPromise());
+          http2.resetStream(context, stream.id(), Http2Error.NO_ERROR.code(), context.newPromise());
       stream.close(); // do not wait for the client to read the frame
       context.flush();
     }
@@ -367,6 +434,19 @@ final class MeteredConnection extends ChannelDuplexHandler {
       budget.enforce();
     }
 
+    private static Http2Headers trailers(Http2Stream stream, Status status) {
+      Http2Headers headers = new DefaultHttp2Headers();
+      if (!stream.isHeadersSent()) {
+        headers.status("200").add("content-type", "application/grpc");
+      }
+      return headers
+          .addInt("grpc-status", status.getCode())
+          .add(
+              "grpc-message",
+              URLEncoder.encode(status.getMessage(), StandardCharsets.UTF_8).replace('+', ' '))
+          .add("grpc-status-details-bin", Base64.getEncoder().encodeToString(status.toByteArray()));
+    }
+
     private static int length(@Nullable CharSequence header) {
       return header == null ? 0 : header.length();
     }
@@ -380,6 +460,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
         return data.readableBytes() + padding;
       }
       call.onData(data.readableBytes());
+      call.inbound().onData(data, last);
       // Copy the data, because even a one-byte slice would retain the entire read buffer.
       ByteBuf copy = context.alloc().buffer(data.readableBytes());
       try {

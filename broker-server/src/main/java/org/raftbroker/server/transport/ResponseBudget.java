@@ -2,9 +2,12 @@ package org.raftbroker.server.transport;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +21,8 @@ import org.raftbroker.message.Reason;
  * <p>The more memory a client and its connection already hold, the more of the budget must be free
  * for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One
  * connection thus gets up to a third of the budget and one client up to half, which leaves the rest
- * to clients that do read.
+ * to clients that do read. If a client's stalled calls keep its other calls waiting, the call that
+ * has been stalled the longest is reset.
  *
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
@@ -47,6 +51,15 @@ public final class ResponseBudget {
   /** How long a client may read nothing before its connection is considered stalled. */
   private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+  /** How long a call waits for memory before stalled calls are reset for it. */
+  private static final long STARVATION_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** How long a call must have been unread before it may be reset. */
+  private static final long RESET_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** How long a reset is reported as a problem. Covers several scrapes. */
+  private static final long PROBLEM_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   private final long maxBytes;
   private final EventLoops loops;
 
@@ -55,6 +68,10 @@ public final class ResponseBudget {
   private final Map<Reservation, Waiter> waiters = new LinkedHashMap<>();
   private long bytes;
   private boolean isPollScheduled;
+  // The reservations that hold memory, least recently read first.
+  private final Set<Reservation> holders = new LinkedHashSet<>();
+  private @Nullable String lastResetClient;
+  private long lastResetNanos;
 
   /** Tracks one client's unread responses on one connection. */
   static final class Flow {
@@ -79,12 +96,21 @@ public final class ResponseBudget {
     this.loops = loops;
   }
 
-  synchronized long bytes() {
+  /** Returns a description that names the client whose call was recently reset, or null. */
+  public synchronized @Nullable String problem() {
+    return lastResetClient == null || System.nanoTime() - lastResetNanos > PROBLEM_NANOS
+        ? null
+        : "%s has stopped reading responses, so its stalled calls are being reset; check the application"
+            .formatted(lastResetClient);
+  }
+
+  /** Returns how many bytes are reserved for unread responses. */
+  public synchronized long bytes() {
     return bytes;
   }
 
-  Reservation open(Flow flow) {
-    return new Reservation(flow);
+  Reservation open(Flow flow, Consumer<BrokerException> reset) {
+    return new Reservation(flow, reset);
   }
 
   private void poll() {
@@ -107,10 +133,41 @@ public final class ResponseBudget {
           entries.remove();
         }
       }
+      resetStalled(now);
       isPollScheduled = false;
       schedulePoll();
     }
     callbacks.forEach(Runnable::run);
+  }
+
+  /** Resets at most one call, whose memory is free by the next poll. */
+  private void resetStalled(long now) {
+    Set<String> starved = new HashSet<>();
+    waiters.forEach(
+        (reservation, waiter) -> {
+          if (reservation.reserved == 0 && now - waiter.sinceNanos > STARVATION_NANOS) {
+            starved.add(reservation.flow.client);
+          }
+        });
+    // A client that holds nothing is starved by the other clients.
+    boolean isExhausted = !bytesByClient.keySet().containsAll(starved);
+    holders.stream()
+        .takeWhile(holder -> now - holder.lastReadNanos > RESET_TIMEOUT_NANOS)
+        .filter(holder -> isExhausted || starved.contains(holder.flow.client))
+        .findFirst()
+        .ifPresent(
+            stalled -> {
+              holders.remove(stalled);
+              lastResetClient = stalled.flow.client;
+              lastResetNanos = now;
+              stalled.reset.accept(
+                  new BrokerException(
+                      Reason.OVERLOADED,
+                      "%s bytes of responses were not read for %s s, and other calls need the memory; resume after the last message received"
+                          .formatted(
+                              stalled.reserved,
+                              TimeUnit.NANOSECONDS.toSeconds(now - stalled.lastReadNanos))));
+            });
   }
 
   private void schedulePoll() {
@@ -133,10 +190,13 @@ public final class ResponseBudget {
   /** The memory reserved for the unread responses of one call. */
   public final class Reservation {
     private final Flow flow;
+    private final Consumer<BrokerException> reset;
     private volatile long reserved;
+    private long lastReadNanos;
     private boolean closed;
 
-    private Reservation(Flow flow) {
+    private Reservation(Flow flow, Consumer<BrokerException> reset) {
+      this.reset = reset;
       this.flow = flow;
     }
 
@@ -228,6 +288,12 @@ public final class ResponseBudget {
 
     private void resize(long size) {
       long more = size - reserved;
+      if (more < 0) {
+        holders.remove(this);
+      }
+      if (size > 0 && holders.add(this)) {
+        lastReadNanos = System.nanoTime();
+      }
       reserved = size;
       bytes += more;
       flow.bytes += more;

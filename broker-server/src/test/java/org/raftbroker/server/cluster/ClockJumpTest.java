@@ -21,6 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.cluster.clock.ClusterTime;
+import org.raftbroker.proto.cluster.ReadClockRequest;
 
 /**
  * Simulates the clocks of a whole cluster. A simultaneous jump of all clocks used to be adopted
@@ -147,6 +148,33 @@ final class ClockJumpTest {
     assertConverged();
   }
 
+  @Test
+  void followsAJumpThatAMajorityHasAcceptedButHoldsTheNext() throws Exception {
+    startCluster(3);
+    errorMillis = MONTH;
+    run(Duration.ofSeconds(2));
+
+    nodes.values().stream().limit(2).forEach(ClusterClock::acceptJump);
+    run(Duration.ofSeconds(2));
+
+    assertConverged();
+    errorMillis = 2 * MONTH;
+    run(Duration.ofMinutes(1));
+    assertTime(trueMillis + MONTH);
+  }
+
+  /** Regression test: after a laptop slept, new messages got old timestamps and expired early. */
+  @Test
+  void developmentClusterFollowsAJumpImmediately() throws Exception {
+    startCluster(3);
+    nodes.values().forEach(ClusterClock::trustClocks);
+
+    errorMillis = MONTH;
+    run(Duration.ofSeconds(1));
+
+    assertConverged();
+  }
+
   private void startCluster(int size) throws Exception {
     ids = IntStream.range(0, size).mapToObj(n -> "n" + n).toList();
     startAll();
@@ -169,7 +197,8 @@ final class ClockJumpTest {
             () -> ids.stream().filter(other -> !other.equals(id)).toList(),
             peer ->
                 CompletableFuture.completedFuture(
-                    Objects.requireNonNull(nodes.get(peer)).reading()),
+                    Objects.requireNonNull(nodes.get(peer))
+                        .reading(ReadClockRequest.getDefaultInstance())),
             () -> START,
             directory.resolve(id)));
   }

@@ -23,7 +23,7 @@ class ClusterServiceTest {
           BootstrapResponse::getDefaultInstance,
           current,
           contact -> {},
-          ClockReading::getDefaultInstance,
+          request -> ClockReading.getDefaultInstance(),
           new ClusterService.RecoveryCalls(
               DiskReport::getDefaultInstance, plan -> {}, Runnable::run));
 

@@ -102,14 +102,14 @@ class ConfigProblemsTest {
                 + " 64 (default 1)"),
         file(
             "size in a unit that is none",
-            GOOD + "groupCommit:\n  maxPendingBytes: 512KB\n",
-            "line 12: groupCommit.maxPendingBytes is \"512KB\"; must be a size from 1MiB to 1GiB,"
-                + " such as 65536, 64KiB or 4MiB (default 16MiB)"),
+            GOOD + "limits:\n  maxBodyBytes: 512KB\n",
+            "line 12: limits.maxBodyBytes is \"512KB\"; must be a size from 1KiB to 8MiB,"
+                + " such as 65536, 64KiB or 4MiB (default 4MiB)"),
         file(
             "size out of range",
-            GOOD + "groupCommit:\n  maxPendingBytes: 2GiB\n",
-            "line 12: groupCommit.maxPendingBytes is \"2GiB\"; must be a size from 1MiB to 1GiB,"
-                + " such as 65536, 64KiB or 4MiB (default 16MiB)"),
+            GOOD + "limits:\n  maxBodyBytes: 2GiB\n",
+            "line 12: limits.maxBodyBytes is \"2GiB\"; must be a size from 1KiB to 8MiB,"
+                + " such as 65536, 64KiB or 4MiB (default 4MiB)"),
         file(
             "backlog that is too small",
             GOOD + "archive:\n  maxBacklogBytes: 1MiB\n",

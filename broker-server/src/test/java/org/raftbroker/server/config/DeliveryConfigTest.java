@@ -17,17 +17,17 @@ final class DeliveryConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void tailCacheDefaultsToOneSeventhOfTheHeap() throws IOException {
+  void tailCacheDefaultsToOneFourteenthOfTheHeap() throws IOException {
     assertThat(read("").tailBytes())
-        .isCloseTo(Runtime.getRuntime().maxMemory() / 7, within(1L << 20));
+        .isCloseTo(Runtime.getRuntime().maxMemory() / 14, within(1L << 20));
   }
 
   @Test
-  void subjectMayUseAQuarterOfTheTailCache() throws IOException {
+  void subjectMayUseHalfOfTheTailCache() throws IOException {
     DeliveryConfig config = read("delivery: {tailBytes: 64MiB}\n");
 
     assertThat(config.tailBytes()).isEqualTo(64L << 20);
-    assertThat(config.subjectTailBytes()).isEqualTo(16L << 20);
+    assertThat(config.subjectTailBytes()).isEqualTo(32L << 20);
   }
 
   @ParameterizedTest

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.membership.MembershipConfig;
@@ -52,7 +51,7 @@ class NodeConfigTest {
 
     assertThat(config.cluster().shards()).isEqualTo(1);
     assertThat(config.cluster().replicas()).isEqualTo(3);
-    assertThat(config.groupCommit()).isEqualTo(GroupCommitConfig.DEFAULT);
+    assertThat(config.groupCommit().maxPendingBytes()).isBetween(16L << 20, 64L << 20);
     assertThat(config.store().writeBufferBytes())
         .isBetween(StoreConfig.DEFAULT.writeBufferBytes(), 256L << 20);
     assertThat(config.store().blockCacheBytes())
@@ -63,7 +62,8 @@ class NodeConfigTest {
     assertThat(config.shutdown()).isEqualTo(new ShutdownConfig(Duration.ofSeconds(20)));
     assertThat(config.node())
         .isEqualTo(
-            new NodeIdentity("n1", "", Path.of("./data/n1"), Map.of(), Duration.ofSeconds(5)));
+            new NodeIdentity(
+                "n1", "", Path.of("./data/n1"), Map.of(), Duration.ofSeconds(5), true));
     assertThat(config.self())
         .isEqualTo(
             new Member(
@@ -384,7 +384,7 @@ class NodeConfigTest {
             "postgres.password = (not shown)  # BROKER_POSTGRES_PASSWORD",
             "listen.grpc = (not set)  # default",
             "store.blockCacheBytes = 64MiB  # line 12",
-            "groupCommit.maxPendingBytes = 16MiB  # default")
+            "limits.maxBodyBytes = 4MiB  # default")
         .noneMatch(line -> line.contains("hush"));
   }
 

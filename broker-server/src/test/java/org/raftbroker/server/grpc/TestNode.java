@@ -42,6 +42,7 @@ import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.ClusterService;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.server.config.MemoryPlan;
 import org.raftbroker.server.grpc.admin.AccessAdmin;
 import org.raftbroker.server.grpc.admin.AdminService;
 import org.raftbroker.server.grpc.admin.BackupAdmin;
@@ -59,6 +60,7 @@ import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -73,6 +75,7 @@ public final class TestNode implements AutoCloseable {
   private static final int SHARDS = 3;
 
   public final EventLoops loops = new EventLoops(2);
+  public final FairLimiter pending = FairLimiter.shared(16 << 20);
   public final RecordedRequests requests = new RecordedRequests();
   public final List<TestShard> replicas = new ArrayList<>();
   public final CursorDelivery delivery;
@@ -123,7 +126,8 @@ public final class TestNode implements AutoCloseable {
     unused = new TestShard(directory.resolve(id + "-unused"));
     // Group and pattern requests are only validated; serving them needs replicated shards.
     var scheduler = new SystemScheduler(loops.next());
-    var dispatchers = new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20);
+    var dispatchers =
+        new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20, 24 << 20);
     var matches = new PatternReader(unused.shards, scheduler);
     var leaders = new LeaderRouter(id, shards, dispatchers, peers, scheduler);
     var groups = new GroupService(leaders, InstantSource.system());
@@ -148,6 +152,7 @@ public final class TestNode implements AutoCloseable {
         new GrpcServer(
             membership.self().grpc(),
             limits,
+            MemoryPlan.of(224 << 20, 60 << 20, false),
             loops,
             new BrokerService(
                 membership,
@@ -156,6 +161,7 @@ public final class TestNode implements AutoCloseable {
                 broadcast,
                 groups,
                 limits,
+                pending,
                 quotas,
                 loops,
                 requests,
@@ -164,7 +170,7 @@ public final class TestNode implements AutoCloseable {
                 new AdminService.Build("test", "0.0", Instant.EPOCH),
                 membership,
                 shards,
-                new ClusterAdmin(map, editor, peers),
+                new ClusterAdmin(map, editor, peers, () -> {}),
                 new AccessAdmin(policy, peers),
                 new BackupAdmin(new NoReplicas(), editor, clock),
                 new StorageAdmin(shards, null),
@@ -180,7 +186,7 @@ public final class TestNode implements AutoCloseable {
                 BootstrapResponse::getDefaultInstance,
                 map,
                 contact -> {},
-                ClockReading::getDefaultInstance,
+                request -> ClockReading.getDefaultInstance(),
                 new ClusterService.RecoveryCalls(
                     DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
             credentials,

@@ -41,7 +41,8 @@ class MetricsPageTest {
     String page = Files.readString(Path.of("../docs/reference/metrics.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         TestShard leader = new TestShard(directory);
-        Dispatchers dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20)) {
+        Dispatchers dispatchers =
+            new Dispatchers(leader.shards, leader, leader.timer, 1 << 20, 24 << 20)) {
       Group group =
           new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, Progress.NONE);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();

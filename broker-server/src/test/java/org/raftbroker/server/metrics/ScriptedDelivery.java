@@ -26,7 +26,7 @@ record ScriptedDelivery(int subscriptions, Lag lag) implements Delivery {
   }
 
   @Override
-  public int broadcast(Subject subject, byte[] frame) {
+  public CompletableFuture<Integer> broadcast(Subject subject, byte[] frame) {
     throw new UnsupportedOperationException("metrics only count");
   }
 

@@ -92,6 +92,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
             databases.catalog(),
             this,
             config,
+            64 << 20,
             history::mayWrite,
             snapshots::logMillis,
             () -> map().backupMillis(),

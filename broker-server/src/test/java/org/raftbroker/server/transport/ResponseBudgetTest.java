@@ -7,7 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.server.transport.ResponseBudget.Flow;
 import org.raftbroker.server.transport.ResponseBudget.Reservation;
 
@@ -40,7 +42,7 @@ final class ResponseBudgetTest {
   void stalledConnectionDoesNotStarveOtherConnectionsOfSameClient() {
     fill(new Flow("shop"));
 
-    assertThat(budget.open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
+    assertThat(open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
   }
 
   @Test
@@ -49,14 +51,14 @@ final class ResponseBudgetTest {
       fill(new Flow("greedy" + i / 10));
     }
 
-    assertThat(budget.open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
+    assertThat(open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
   }
 
   @Test
   void waitingResponseProceedsWhenEarlierResponsesAreRead() {
     Flow flow = new Flow("shop");
     List<Reservation> earlier = fill(flow);
-    Reservation waiting = budget.open(flow);
+    Reservation waiting = open(flow);
     CompletableFuture<Boolean> granted = new CompletableFuture<>();
     waiting.await(LARGEST, () -> granted.complete(true), null);
     assertThat(waiting.waitReason()).hasMessageContaining("shop has not read");
@@ -68,10 +70,35 @@ final class ResponseBudgetTest {
     assertThat(budget.bytes()).isZero();
   }
 
+  /** Regression test: stalled subscriptions kept their client's whole share forever. */
+  @Test
+  @Tag("slow")
+  void resetsStalledCallsOfAStarvedClientOnly() {
+    Reservation bystander = open(new Flow("other"));
+    assertThat(bystander.tryGrowTo(LARGEST)).isTrue();
+    for (int i = 0; i < 10; i++) {
+      fill(new Flow("shop"));
+    }
+    CompletableFuture<Boolean> granted = new CompletableFuture<>();
+
+    open(new Flow("shop")).await(LARGEST, () -> granted.complete(true), null);
+
+    assertThat(granted).succeedsWithin(Duration.ofSeconds(30));
+    assertThat(budget.problem()).startsWith("shop has stopped reading");
+    assertThat(bystander.capacity()).isEqualTo(LARGEST);
+  }
+
+  private Reservation open(Flow flow) {
+    CompletableFuture<BrokerException> reset = new CompletableFuture<>();
+    Reservation reservation = budget.open(flow, reset::complete);
+    var unused = reset.thenRunAsync(reservation::close, loops.next());
+    return reservation;
+  }
+
   private List<Reservation> fill(Flow flow) {
     List<Reservation> held = new ArrayList<>();
     for (int size : new int[] {LARGEST, 100_000}) {
-      for (Reservation next = budget.open(flow); next.tryGrowTo(size); next = budget.open(flow)) {
+      for (Reservation next = open(flow); next.tryGrowTo(size); next = open(flow)) {
         held.add(next);
       }
     }

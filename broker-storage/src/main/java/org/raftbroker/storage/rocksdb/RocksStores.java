@@ -91,19 +91,21 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final StoreBudget budget;
 
-  /** Creates the shared resources for stores on a large disk. */
+  /** Creates the shared resources for stores on a large disk, with as much heap as block cache. */
   public RocksStores(StoreConfig config, int shards) {
-    this(config, shards, Long.MAX_VALUE, Long.MAX_VALUE);
+    this(config, shards, config.blockCacheBytes(), Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
   /**
    * Creates the shared resources for stores on a small disk.
    *
+   * @param heapBytes the heap budget for the caches of all stores
    * @param journalBytes maximum disk space for each store's journal
    * @param compactionBytes the temporary disk space that one compaction may use. Values below a
    *     gigabyte result in smaller buffers and files, and slower writes
    */
-  public RocksStores(StoreConfig config, int shards, long journalBytes, long compactionBytes) {
+  public RocksStores(
+      StoreConfig config, int shards, long heapBytes, long journalBytes, long compactionBytes) {
 
     // Beyond the default size, larger buffers help only if all level-0 files fit into one
     // compaction.
@@ -116,7 +118,7 @@ public final class RocksStores implements AutoCloseable {
             Math.min(config.writeBufferBytes(), usefulBytes),
             Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, compactionBytes / 4));
     RocksDB.loadLibrary();
-    long heapBytes = Runtime.getRuntime().maxMemory() / 8;
+
     budget =
         new StoreBudget(
             shards, heapBytes, bufferBytes, Math.min(journalBytes, Journal.DEFAULT_BYTES));

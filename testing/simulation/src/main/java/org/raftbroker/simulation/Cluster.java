@@ -59,7 +59,7 @@ final class Cluster implements AutoCloseable {
     world.trace("shards", shards, "journal", journalBytes);
     this.stores =
         new RocksStores(
-            StoreConfig.DEFAULT, Node.IDS.size() * shards, journalBytes, Long.MAX_VALUE);
+            StoreConfig.DEFAULT, Node.IDS.size() * shards, 32 << 20, journalBytes, Long.MAX_VALUE);
     Node.IDS.forEach(id -> nodes.add(new Node(this, id)));
     for (int shard = 0; shard < MAX_SHARDS; shard++) {
       SimulatedRaft log = new SimulatedRaft(this, shard);

@@ -108,7 +108,7 @@ final class Engine
     shards.afterSplits(delivery::onSplit);
     matches = new PatternReader(shards, scheduler);
     patterns = new PatternDelivery(shards, matches, this, node, scheduler, (messages, bytes) -> {});
-    dispatchers = new Dispatchers(shards, node, scheduler, GROUP_HEAP_BYTES);
+    dispatchers = new Dispatchers(shards, node, scheduler, GROUP_HEAP_BYTES, 16 << 20);
     LeaderRouter leaders = new LeaderRouter(node.id, shards, dispatchers, this, scheduler);
     groups = new GroupService(leaders, node);
     retention = new RetentionPolicies(node.id, shards, leaders::ask, scheduler);

@@ -152,7 +152,9 @@ final class SimulatedSubscriber {
     }
 
     @Override
-    public void sendBroadcast(byte[] frame) {}
+    public boolean sendBroadcast(byte[] frame) {
+      return true;
+    }
 
     @Override
     public void sendProgress(long headId) {}

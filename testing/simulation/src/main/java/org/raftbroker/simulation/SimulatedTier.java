@@ -78,6 +78,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             this,
             this,
             config,
+            64 << 20,
             number -> true,
             number -> node.millis() - 1_000, // the age of the metadata snapshot
             node::millis, // simulates a recent backup, which defers removals

@@ -77,6 +77,25 @@ final class Cursors {
     changed(subject);
   }
 
+  /** Reports whether a message is settled or removed, once all earlier updates are committed. */
+  void checkSettled(Subject name, long id, Consumer<Boolean> then) {
+    proposer.afterCommit(
+        () -> {
+          if (closed) {
+            then.accept(false);
+          } else {
+            claim(name, queue -> then.accept(queue.isRemoved(id) || isSettled(queue, id)));
+          }
+        });
+  }
+
+  private boolean isSettled(SubjectQueue queue, long id) {
+    // A deferred message is in neither cursor.
+    return queue.cursor.unsettled(id) == null
+        && term.reader.cursor(group, queue.subject).unsettled(id) == null
+        && term.reader.timer(group, queue.subject, id) == null;
+  }
+
   /** Discards a subject's in-memory state, because its cursor has moved in the store. */
   void discard(Subject name) {
     Optional.ofNullable(scheduler.discard(name)).ifPresent(revoke);

@@ -22,16 +22,22 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
 
   private final ReplicatedShards shards;
   private final List<Dispatcher> byShard;
-  private final NodeResources resources = new NodeResources();
+  private final NodeResources resources;
 
   /**
    * Creates the dispatchers without starting them.
    *
    * @param clock the cluster clock
    * @param heapBytes the approximate heap budget for the subjects and leases of all groups
+   * @param payloadBytes the heap budget for messages on their way to workers
    */
   public Dispatchers(
-      ReplicatedShards shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
+      ReplicatedShards shards,
+      InstantSource clock,
+      Scheduler scheduler,
+      long heapBytes,
+      long payloadBytes) {
+    resources = new NodeResources(payloadBytes);
     reads = scheduler.fork("group-reads", 2);
     this.shards = shards;
     byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes, resources));

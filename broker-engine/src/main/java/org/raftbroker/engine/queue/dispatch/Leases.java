@@ -392,27 +392,32 @@ final class Leases {
   }
 
   /**
-   * Rejects a settlement whose lease has ended, unless it acknowledges a pulled message of an
-   * unordered group that is still unsettled.
+   * Rejects a settlement whose lease has ended, unless it acknowledges a message that is already
+   * settled, or a pulled message of an unordered group.
    */
   private void settleLate(Settlement settlement, Consumer<SettleStatus> response) {
     Lease lease = settlement.getLease();
     Subject subject = Subject.accepted(lease.getSubject());
-    if (settlement.getAction() != Settlement.Action.ACK
-        || !LeaderTerm.isPulled(lease.getToken())
-        || cursors.group().isOrdered()
-        || !cursors.group().covers(subject)) {
+    if (settlement.getAction() != Settlement.Action.ACK || !cursors.group().covers(subject)) {
+
       response.accept(SettleStatus.LEASE_LOST);
       return;
     }
     long id = lease.getId();
+    boolean mayBeLate = LeaderTerm.isPulled(lease.getToken()) && !cursors.group().isOrdered();
     cursors.claim(
         subject,
         queue -> {
-          cursors.deferrals.recall(queue, id);
+          if (mayBeLate) {
+            cursors.deferrals.recall(queue, id);
+          }
           Cursor.Open open = queue.cursor.unsettled(id);
-          if (open == null || open.failures() < lease.getAttempt()) {
-            response.accept(SettleStatus.LEASE_LOST);
+          if (!mayBeLate || open == null || open.failures() < lease.getAttempt()) {
+            cursors.checkSettled(
+                subject,
+                id,
+                settled ->
+                    response.accept(settled ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
             return;
           }
           // A worker that holds the message now learns of this when it settles the message.

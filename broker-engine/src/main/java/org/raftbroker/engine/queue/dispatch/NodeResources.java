@@ -11,11 +11,14 @@ final class NodeResources {
    */
   static final long ARCHIVE_READ_BYTES = 4 << 20;
 
+  /** A larger payload budget would only lengthen the queues to workers and to the log. */
+  private static final long MAX_PAYLOAD_BYTES = 24 << 20;
+
   /**
    * The budget for messages being sent to workers and dead letters being written to the log. A
-   * single group can use up to 16 MiB.
+   * single group can use two thirds of it.
    */
-  final MemoryBudget payloads = new MemoryBudget(24 << 20, 0);
+  final MemoryBudget payloads;
 
   /**
    * The budget for archive reads. It is separate from the payload budget, so that an unresponsive
@@ -25,4 +28,8 @@ final class NodeResources {
 
   /** Charges the size of a new dead letter, or returns false if its tenant is over quota. */
   volatile BiPredicate<Subject, Integer> deadLetterQuota = (subject, bytes) -> true;
+
+  NodeResources(long payloadBytes) {
+    payloads = new MemoryBudget(Math.min(payloadBytes, MAX_PAYLOAD_BYTES), 0);
+  }
 }

@@ -43,6 +43,8 @@ final class Proposer {
 
   private List<Step> steps = new ArrayList<>();
   private List<Consumer<StepResult>> callbacks = new ArrayList<>();
+  // The actions that wait for the command with the newest update.
+  private List<Runnable> afterNewest = new ArrayList<>();
   private int bytes;
   private long uncommittedBytes;
   private boolean isUrgent;
@@ -60,11 +62,23 @@ final class Proposer {
     if (bytes + estimatedBytes > MAX_COMMAND_BYTES) {
       flush();
     }
+    if (steps.isEmpty()) {
+      afterNewest = new ArrayList<>();
+    }
     steps.add(step);
     callbacks.add(committed);
     bytes += estimatedBytes;
     uncommittedBytes += estimatedBytes;
     payloads.add(estimatedBytes + STEP_BYTES);
+  }
+
+  /** Runs an action once all earlier updates are committed, unless the term ends first. */
+  void afterCommit(Runnable action) {
+    if (isIdle()) {
+      action.run();
+    } else {
+      afterNewest.add(action);
+    }
   }
 
   /** Makes the next {@link #flushIfDue} propose the pending cursor updates. */
@@ -106,6 +120,7 @@ final class Proposer {
     }
     List<Consumer<StepResult>> waiting = callbacks;
     List<Step> proposed = steps;
+    List<Runnable> after = afterNewest;
     int proposedBytes = bytes;
     term.propose(
         new AdvanceGroup(group.name(), group.epoch(), steps),
@@ -115,6 +130,8 @@ final class Proposer {
           for (int i = 0; i < waiting.size(); i++) {
             waiting.get(i).accept(StepResult.decode(proposed.get(i), outcome.id(i)));
           }
+          after.forEach(Runnable::run);
+          after.clear();
         });
     steps = new ArrayList<>();
     callbacks = new ArrayList<>();

@@ -8,16 +8,17 @@ import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerArray;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Broadcasts;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.DeliveryObserver;
 import org.raftbroker.engine.subscription.Outbound;
@@ -48,9 +49,6 @@ public final class PatternDelivery {
 
   private static final Duration RETRY = Duration.ofMillis(100);
 
-  /** Maximum size of broadcasts queued for event loops, counted once per subscription. */
-  private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
-
   /** Maximum number of reads per limiter that may be in flight or waiting for an event loop. */
   static final int MAX_READS = 4;
 
@@ -77,7 +75,7 @@ public final class PatternDelivery {
   private final FairLimiter localReads;
   private final FairLimiter slowReads;
 
-  private final AtomicLong waitingBroadcastBytes = new AtomicLong();
+  private final Broadcasts broadcasts;
 
   // The index of the remote replica to query. Advanced after each failure.
   private final AtomicIntegerArray turns = new AtomicIntegerArray(Layout.MAX_SHARDS);
@@ -102,6 +100,7 @@ public final class PatternDelivery {
     this.clock = clock;
     this.scheduler = scheduler;
     this.observer = observer;
+    this.broadcasts = new Broadcasts(observer);
   }
 
   /**
@@ -301,18 +300,10 @@ public final class PatternDelivery {
   /**
    * Hands an ephemeral message to the subscriptions that match, as {@link Delivery#broadcast} does.
    */
-  public synchronized int broadcast(Subject subject, byte[] frame) {
-    int[] reached = {0};
-    subscriptions.forEachMatch(
-        subject,
-        subscription -> {
-          if (waitingBroadcastBytes.get() < MAX_WAITING_BROADCAST_BYTES) {
-            waitingBroadcastBytes.addAndGet(frame.length);
-            subscription.broadcast(frame, () -> waitingBroadcastBytes.addAndGet(-frame.length));
-            reached[0]++;
-          }
-        });
-    return reached[0];
+  public synchronized CompletableFuture<Integer> broadcast(Subject subject, byte[] frame) {
+    List<Outbound> transports = new ArrayList<>();
+    subscriptions.forEachMatch(subject, subscription -> transports.add(subscription.outbound()));
+    return broadcasts.send(frame, transports);
   }
 
   public synchronized int subscriptions() {

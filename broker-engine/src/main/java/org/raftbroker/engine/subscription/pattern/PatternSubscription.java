@@ -265,18 +265,8 @@ public final class PatternSubscription {
     return !closed && outbound.isReady();
   }
 
-  /** Sends an ephemeral message, unless the transport is not ready. Thread-safe. */
-  void broadcast(byte[] frame, Runnable done) {
-    outbound
-        .executor()
-        .execute(
-            () -> {
-              done.run();
-              if (isReady()) {
-                outbound.sendBroadcast(frame);
-                outbound.flush();
-              }
-            });
+  Outbound outbound() {
+    return outbound;
   }
 
   /** Ends the stream with an error. Thread-safe. */

@@ -58,7 +58,8 @@ final class InterleavedReadsTest {
 
   InterleavedReadsTest(@TempDir Path directory) {
     leader = new TestShard(directory);
-    dispatcher = new Dispatcher(leader.shard, leader, threads, 64 * 1024, new NodeResources());
+    dispatcher =
+        new Dispatcher(leader.shard, leader, threads, 64 * 1024, new NodeResources(24 << 20));
     laterMillis = leader.millis() + 3_600_000;
     leader.apply(new ReplaceGroup("g", Group.NO_REVISION, GROUP));
     leader.apply(publish());

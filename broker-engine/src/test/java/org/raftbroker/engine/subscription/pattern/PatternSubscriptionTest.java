@@ -198,8 +198,9 @@ final class PatternSubscriptionTest {
     }
 
     @Override
-    public void sendBroadcast(byte[] frame) {
+    public boolean sendBroadcast(byte[] frame) {
       frames.add(new String(frame, StandardCharsets.ISO_8859_1));
+      return true;
     }
 
     @Override

@@ -39,7 +39,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Administration of members, placement, splits and upgrades. Runs on event loops and never blocks.
  */
-public record ClusterAdmin(CurrentMap current, MapEditor editor, PeerConnections peers) {
+public record ClusterAdmin(
+    CurrentMap current, MapEditor editor, PeerConnections peers, Runnable acceptClockJump) {
   private static final Logger log = LoggerFactory.getLogger(ClusterAdmin.class);
 
   private static final Duration DESCRIBE_TIMEOUT = Duration.ofSeconds(3);
@@ -63,11 +64,24 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor, PeerConnections
 
   private CompletableFuture<ClusterDescription> change(
       ChangeClusterRequest request, Supplier<NodeDescription> self) {
+    if (request.getAcceptClock()) {
+      return acceptClock().thenApply(done -> description());
+    }
     CompletableFuture<Map<String, DiskCapacity>> measured =
         request.hasSplit() ? disks(self.get()) : CompletableFuture.completedFuture(Map.of());
     return measured
         .thenCompose(disks -> editor.change(map -> changed(map, request, disks)))
         .thenApply(changed -> description());
+  }
+
+  /** Bypasses the log, which accepts no entries while a restarted cluster confirms its clocks. */
+  private CompletableFuture<Void> acceptClock() {
+    acceptClockJump.run();
+    // An unreachable member later takes the time from the others.
+    return CompletableFuture.allOf(
+        peers.peers().stream()
+            .map(id -> peers.readClock(id, true).handle((reading, unreachable) -> id))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /** Returns the disk capacity of each member that responds. */
@@ -125,11 +139,12 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor, PeerConnections
         yield split;
       }
       case REPLICAS -> ClusterChange.setReplicas(map, request.getReplicas());
+      case ACCEPT_CLOCK -> map;
       case CHANGE_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST,
               "the request does not specify a change; set one of drain, activate, remove,"
-                  + " move, pause, finalize, split, replicas");
+                  + " move, pause, finalize, split, replicas, accept_clock");
     };
   }
 

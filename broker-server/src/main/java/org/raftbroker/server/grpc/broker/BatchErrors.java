@@ -21,7 +21,7 @@ public final class BatchErrors {
   private static final long ERROR_BYTES = 1024;
 
   private final Map<Reason, ErrorStatus> brief = new HashMap<>();
-  // One cause can reject many elements; see RejectedSubjects.
+  // One cause can reject many elements; see PublishFence.
   private final Map<BrokerException, ErrorStatus> detailed = new HashMap<>();
   private int count;
 

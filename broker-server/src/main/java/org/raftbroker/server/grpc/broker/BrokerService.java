@@ -15,6 +15,7 @@ import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.IncIdxResponse;
 import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.Action;
@@ -33,6 +34,7 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * The public gRPC service. Each handler converts the request, delegates it and converts the result.
@@ -43,6 +45,8 @@ public final class BrokerService {
   private final Delivery delivery;
   private final PeerBroadcast broadcast;
   private final LimitsConfig limits;
+  private final FairLimiter pending;
+  private final PublishFrame.Context frames;
   private final Quotas quotas;
   private final PendingBroadcasts pendingBroadcasts = new PendingBroadcasts();
   private final EventLoops loops;
@@ -54,6 +58,7 @@ public final class BrokerService {
   private final LeaderHint leader;
   private final ConsumeCalls workers;
 
+  /** Creates the service. {@code pending} limits the bytes of unacknowledged publishes. */
   public BrokerService(
       Membership membership,
       Shards shards,
@@ -61,6 +66,7 @@ public final class BrokerService {
       PeerBroadcast broadcast,
       GroupService groups,
       LimitsConfig limits,
+      FairLimiter pending,
       Quotas quotas,
       EventLoops loops,
       RequestObserver observer,
@@ -69,13 +75,15 @@ public final class BrokerService {
     this.delivery = delivery;
     this.broadcast = broadcast;
     this.limits = limits;
+    this.pending = pending;
+    this.frames = new PublishFrame.Context(shards, quotas, limits, tracer);
     this.quotas = quotas;
     this.loops = loops;
     this.observer = observer;
     this.tracer = tracer;
     this.wire = new WireFormat(limits);
     this.leader = new LeaderHint(shards, membership);
-    this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
+    this.publishStreams = new PublishStreams(this::frame, pending, leader, limits, loops, observer);
 
     this.workers = new ConsumeCalls(groups, quotas, loops, observer, tracer);
   }
@@ -88,13 +96,14 @@ public final class BrokerService {
   public ServerServiceDefinition definition() {
     StreamLimit streams = new StreamLimit(limits.maxStreamsPerConnection(), observer);
     return new ServiceBinding(BrokerGrpc.getServiceDescriptor(), limits, loops, observer)
+        .limitPublishes(pending)
         .unary(
             Kind.PUBLISH,
             BrokerGrpc.getPublishMethod(),
             this::publish,
             (request, response, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
         .encodedUnary(
-            Kind.WRITE,
+            Kind.PUBLISH,
             BrokerGrpc.getPublishBatchMethod(),
             this::publishBatch,
             (request, response, nanos) -> {})
@@ -129,7 +138,7 @@ public final class BrokerService {
             this::fetch,
             (request, response, nanos) -> observer.onFetched(response.size(), nanos))
         .unary(Kind.WRITE, BrokerGrpc.getBroadcastMethod(), this::broadcast)
-        .unary(Kind.WRITE, BrokerGrpc.getIncIdxMethod(), this::reserve)
+        .unary(Kind.PUBLISH, BrokerGrpc.getIncIdxMethod(), this::reserve)
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
         .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
         .encoded(BrokerGrpc.getPullMethod(), streams.bound(workers::pull))
@@ -144,16 +153,10 @@ public final class BrokerService {
     WireFormat.checkBody(message, shard.maxBodyBytes(message.subject()));
     quotas.requireRate(message.subject());
     quotas.store(message.subject(), request);
-    CompletableFuture<Outcome> outcome = shard.publish(List.of(message));
-    if (tracer.follows(message)) {
-      MessageTracer.Publish publish =
-          new MessageTracer.Publish(
-              shard.number(), List.of(message), arrivedNanos, System.nanoTime());
-      outcome =
-          outcome.whenComplete(
-              (response, failure) -> tracer.onResponse(publish, response, failure));
-    }
-    return outcome.thenApply(response -> published(message, response));
+    List<NewMessage> messages = List.of(message);
+    return tracer
+        .trace(shard.number(), messages, arrivedNanos, shard.publish(messages))
+        .thenApply(response -> published(message, response));
   }
 
   private PublishResponse published(NewMessage message, Outcome outcome) {
@@ -170,10 +173,9 @@ public final class BrokerService {
   }
 
   private PublishFrame frame(
-      Caller caller, List<PublishRequest> requests, RejectedSubjects rejected) {
+      Caller caller, List<PublishRequest> requests, PublishFence fence, long firstSequence) {
     PublishFrame frame =
-        PublishFrame.of(
-            requests, rejected, each -> checked(caller, each), quotas, shards, limits, tracer);
+        new PublishFrame(frames, requests, each -> checked(caller, each), fence, firstSequence);
     if (frame.hasManyErrors()) {
       loops.scheduler().markWasted();
     }
@@ -181,13 +183,17 @@ public final class BrokerService {
   }
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
-    PublishFrame frame =
-        frame(caller, request.getMessagesList(), new RejectedSubjects(cause -> {}));
-    CompletableFuture<List<PublishFrame>> responded = new CompletableFuture<>();
-    frame.publish(new PublishFence(), () -> responded.complete(List.of(frame)));
+    PublishFrame frame = frame(caller, request.getMessagesList(), new PublishFence(), 0);
+    CompletableFuture<PublishFrame> responded = new CompletableFuture<>();
+    frame.publish(part -> {}, () -> responded.complete(frame));
     // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.
     return responded.thenApplyAsync(
-        frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
+        done ->
+            Encoded.of(
+                PublishBatchResponse.newBuilder()
+                    .addAllResults(done.encode(observer, "PublishBatch"))
+                    .build()
+                    .toByteArray()),
         loops.executorFor(caller.client()));
   }
 

@@ -315,6 +315,7 @@ final class ConsumeCalls {
         response.add(PullResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
         observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
       }
+      meter.setRetained(0); // the messages now count as an unread response
       call.sendHeaders(new Metadata());
       call.sendMessage(response);
       hasResponded = true;

@@ -2,6 +2,7 @@ package org.raftbroker.server.grpc.broker;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.NewMessage;
@@ -32,6 +33,18 @@ public interface MessageTracer {
    */
   default void onResponse(
       Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
+
+  /** Reports a publish's outcome if any of its messages is followed, and then completes with it. */
+  default CompletableFuture<Outcome> trace(
+      int shard, List<NewMessage> messages, long arrivedNanos, CompletableFuture<Outcome> outcome) {
+    for (NewMessage message : messages) {
+      if (follows(message)) {
+        Publish publish = new Publish(shard, messages, arrivedNanos, System.nanoTime());
+        return outcome.whenComplete((result, failure) -> onResponse(publish, result, failure));
+      }
+    }
+    return outcome;
+  }
 
   /** Called when a message is handed to the transport of a subscription. */
   default void onDelivered(StoredMessage message, Outbound to) {}

@@ -5,22 +5,24 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.raft.PublishFence;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Authentication;
@@ -31,14 +33,16 @@ import org.raftbroker.server.grpc.call.Request;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
+import org.raftbroker.time.FairLimiter;
 
 /**
- * Handles this node's publish streams. A stream's frames are published as they arrive and
- * acknowledged in the same order; one response covers all completed frames. When the limit on
- * in-flight messages is reached, the node stops reading the stream, so flow control applies
- * backpressure. Messages whose responses the client has not read still count as in flight. An
- * outage ends the stream; see {@link PublishFence}. So does a temporary rejection, once its retry
- * delay has passed; see {@link RejectedSubjects}.
+ * Handles this node's publish streams. A stream reads its next frame once the previous frame has
+ * been admitted to the node's pending publishes, so flow control applies backpressure, and streams
+ * take turns. It also stops reading while too many results are pending or unread.
+ *
+ * <p>By default, frames are acknowledged in order, and the stream ends after its {@link
+ * PublishFence} has fenced a subject. With unordered results, each {@link PublishPart} is
+ * acknowledged separately, and the client resumes fenced subjects.
  */
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
   /**
@@ -53,17 +57,20 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** The memory that a frame retains per message until its response is sent. */
   private static final long SLOT_BYTES = 24;
 
-  /**
-   * The memory for rejected subjects at which a stream ends without waiting for the retry delay.
-   */
-  private static final long MAX_REJECTED_BYTES = 1 << 20;
+  /** The memory for fenced subjects at which a stream ends immediately. */
+  private static final long MAX_FENCE_BYTES = 1 << 20;
 
-  /** Validates the messages of a frame; see {@link PublishFrame#of}. */
+  private static final Metadata.Key<String> RESULTS =
+      Metadata.Key.of("publish-results", Metadata.ASCII_STRING_MARSHALLER);
+
+  /** Validates the messages of a frame. */
   interface FrameFactory {
-    PublishFrame create(Caller caller, List<PublishRequest> requests, RejectedSubjects rejected);
+    PublishFrame create(
+        Caller caller, List<PublishRequest> requests, PublishFence fence, long firstSequence);
   }
 
   private final FrameFactory frames;
+  private final FairLimiter pending;
   private final LeaderHint leader;
   private final LimitsConfig limits;
   private final EventLoops loops;
@@ -73,11 +80,13 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
   PublishStreams(
       FrameFactory frames,
+      FairLimiter pending,
       LeaderHint leader,
       LimitsConfig limits,
       EventLoops loops,
       RequestObserver observer) {
     this.frames = frames;
+    this.pending = pending;
     this.leader = leader;
     this.limits = limits;
     this.loops = loops;
@@ -87,7 +96,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   @Override
   public ServerCall.Listener<Request<PublishStreamRequest>> startCall(
       ServerCall<Request<PublishStreamRequest>, Encoded> call, Metadata headers) {
-    Call stream = new Call(call);
+    Call stream = new Call(call, "unordered".equals(headers.get(RESULTS)));
     open.add(stream);
     stream.start();
     // Read the shutdown reason after registering the stream. endAll sets the reason first, so no
@@ -121,33 +130,44 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
      */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
-    private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
+    /** The results in sending order. Any thread may add the unordered results that it completes. */
+    private final Queue<PublishResults> unsent = new ConcurrentLinkedQueue<>();
+
     private final PublishFence fence = new PublishFence();
-    private final RejectedSubjects rejected = new RejectedSubjects(this::endAfterRetryDelay);
-    private @Nullable BrokerException firstRejection;
-    private @Nullable Future<?> scheduledEnd;
-    private long inFlightBytes;
+    private final boolean isUnordered;
+
+    // Sends heartbeats if results are unordered. Otherwise, ends the stream after a retry delay.
+    private @Nullable Future<?> timer;
+    private FairLimiter.@Nullable Permit awaited;
+    private long awaitedBytes;
+    private long seenReleases;
+    private long nextSequence = 1;
     private int inFlightMessages;
     private long errorBytes;
     private Runnable unwatch = () -> {};
     private boolean reading;
     private boolean halfClosed;
     private boolean closed;
-    private @Nullable BrokerException ending;
+    private @Nullable RuntimeException ending;
 
-    Call(ServerCall<Request<PublishStreamRequest>, Encoded> call) {
+    Call(ServerCall<Request<PublishStreamRequest>, Encoded> call, boolean isUnordered) {
       this.call = call;
+      this.isUnordered = isUnordered;
     }
 
     void start() {
       unwatch = caller.watch(() -> {}, this::end); // permissions are checked per message
 
       call.sendHeaders(new Metadata());
+      if (isUnordered) {
+        seenReleases = pending.releases();
+        timer = loop.scheduleWithFixedDelay(this::sendHeartbeat, 1, 1, TimeUnit.SECONDS);
+      }
       continueReading();
     }
 
     /**
-     * Stops reading, responds to the frames already read, then closes with {@code reason}.
+     * Stops reading, responds to the frames already admitted, then closes with {@code reason}.
      * Thread-safe.
      */
     void end(BrokerException reason) {
@@ -160,37 +180,91 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       if (closed || ending != null) {
         return;
       }
-      PublishFrame frame;
+      FairLimiter.Permit permit;
       try {
-        frame = frames.create(caller, request.message().getMessagesList(), rejected);
-      } catch (BrokerException rejection) {
-        // Close the stream, because an error for a whole frame cannot be reported as a per-message
-        // result.
-        endOnLoop(rejection);
+        permit = pending.permit(meter.client(), request.heapBytes());
+      } catch (BrokerException malformed) {
+        endOnLoop(malformed);
         return;
       }
-      inFlight.add(frame);
-      inFlightBytes += frame.estimatedBytes();
-      errorBytes += frame.errorBytes();
-      inFlightMessages += frame.messages();
-      frame.publish(fence, this::onResponse);
-      if (firstRejection != null && rejected.heapBytes() >= MAX_REJECTED_BYTES) {
-        endOnLoop(firstRejection);
+      awaited = permit;
+      awaitedBytes = request.wireBytes();
+      if (permit.acquire(() -> turns.execute(() -> onAdmitted(request, permit)))) {
+        onAdmitted(request, permit);
+      } else {
+        countRetained();
       }
+    }
+
+    private void onAdmitted(Request<PublishStreamRequest> request, FairLimiter.Permit permit) {
+      if (awaited == null) {
+        return; // the stream has ended meanwhile
+      }
+      PublishFrame frame;
+      try {
+        PublishStreamRequest message = request.message();
+        message.getResumedSubjectsList().forEach(name -> fence.resume(Subject.accepted(name)));
+        frame =
+            frames.create(caller, message.getMessagesList(), fence, isUnordered ? nextSequence : 0);
+      } catch (RuntimeException e) {
+        // Close the stream, because an error for a whole frame cannot be reported as a per-message
+        // result.
+        endOnLoop(e);
+        return;
+      }
+      awaited = null;
+      publish(frame, permit);
+      endIfFenced();
       continueReading();
     }
 
-    /** Lets the other subjects continue until the client retries, which needs a new stream. */
-    private void endAfterRetryDelay(BrokerException cause) {
-      firstRejection = cause;
-      BrokerException retryNow =
-          new BrokerException(
-              cause.reason(),
-              cause.getMessage() + "; resend the rejected messages in order on a new stream",
-              Map.of(BrokerException.RETRY_MILLIS, "1"));
-      scheduledEnd =
-          loop.schedule(
-              () -> endOnLoop(retryNow), ErrorStatus.retryMillis(cause), TimeUnit.MILLISECONDS);
+    private void publish(PublishFrame frame, FairLimiter.Permit permit) {
+      nextSequence += frame.messages();
+      inFlightMessages += frame.messages();
+      errorBytes += frame.errorBytes();
+      if (!isUnordered) {
+        unsent.add(frame);
+      }
+      frame.publish(
+          part -> {
+            permit.release(part.bodyBytes());
+            if (isUnordered) {
+              unsent.add(part);
+            }
+            onResponse();
+          },
+          permit::release);
+    }
+
+    /** Tells a waiting client that the queue ahead of it moves, so that it does not fail over. */
+    private void sendHeartbeat() {
+      long releases = pending.releases();
+      boolean isWaiting = inFlightMessages > 0 || awaited != null || meter.inbound().isWaiting();
+      if (isWaiting && releases != seenReleases && !closed && call.isReady()) {
+        call.sendMessage(new Encoded());
+      }
+      seenReleases = releases;
+    }
+
+    private void endIfFenced() {
+      BrokerException cause = fence.failure();
+      boolean isFull = fence.heapBytes() >= MAX_FENCE_BYTES;
+      if (cause == null || closed || (isUnordered && !isFull)) {
+        return;
+      }
+      if (isFull || ErrorStatus.of(cause).code() == Status.Code.UNAVAILABLE) {
+        endOnLoop(cause);
+      } else if (timer == null) {
+        // Let the other subjects continue until the client retries, which needs a new stream.
+        BrokerException retryNow =
+            new BrokerException(
+                cause.reason(),
+                cause.getMessage() + "; resend the rejected messages in order on a new stream",
+                Map.of(BrokerException.RETRY_MILLIS, "1"));
+        timer =
+            loop.schedule(
+                () -> endOnLoop(retryNow), ErrorStatus.retryMillis(cause), TimeUnit.MILLISECONDS);
+      }
     }
 
     @Override
@@ -208,7 +282,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     public void onCancel() {
       // Discard the pending results, because the client can no longer receive them. Messages
       // already submitted to the shards are still published.
-      inFlight.clear();
+      unsent.clear();
       closed = true;
       onComplete();
     }
@@ -217,8 +291,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     public void onComplete() {
       open.remove(this);
       unwatch.run();
-      if (scheduledEnd != null) {
-        scheduledEnd.cancel(false);
+      dropAwaited();
+      if (timer != null) {
+        timer.cancel(false);
       }
     }
 
@@ -238,60 +313,65 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     private void drain() {
       while (!closed && call.isReady()) {
-        List<PublishFrame> responded = takeCompleted();
-        if (responded.isEmpty()) {
+        List<PublishResult> results = takeCompleted();
+        if (results.isEmpty()) {
           break;
         }
-        Encoded response =
-            PublishResults.encode(
-                responded, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
-
-        call.sendMessage(response);
+        var response =
+            PublishStreamResponse.newBuilder().addAllResults(results).setLeader(leader.address());
+        call.sendMessage(Encoded.of(response.build().toByteArray()));
       }
-      if (ending == null) {
-        ending = fence.failure();
-      }
+      endIfFenced();
       continueReading();
       closeIfComplete();
     }
 
-    private List<PublishFrame> takeCompleted() {
-      List<PublishFrame> responded = new ArrayList<>();
-      int results = 0;
-      for (PublishFrame next = inFlight.peek();
+    private List<PublishResult> takeCompleted() {
+      List<PublishResult> results = new ArrayList<>();
+      for (PublishResults next = unsent.peek();
           next != null
-              && next.hasResponse()
-              && (results == 0 || results + next.messages() <= MAX_RESULTS);
-          next = inFlight.peek()) {
-        inFlight.remove();
-        results += next.messages();
-        inFlightBytes -= next.estimatedBytes();
+              && next.isComplete()
+              && (results.isEmpty() || results.size() + next.messages() <= MAX_RESULTS);
+          next = unsent.peek()) {
+        unsent.remove();
         errorBytes -= next.errorBytes();
         inFlightMessages -= next.messages();
-        responded.add(next);
+        results.addAll(next.encode(observer, "PublishStream"));
       }
-      return responded;
+      return results;
+    }
+
+    /** Charges the call for the memory that does not count as pending publishes. */
+    private void countRetained() {
+      meter.setRetained(
+          errorBytes
+              + fence.heapBytes()
+              + (awaited == null ? 0 : awaitedBytes)
+              + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
     }
 
     private void continueReading() {
-      // Charge pending results to this call, because the shards' queue limits do not cover results
-      // that the client has not read yet.
-      meter.setRetained(
-          errorBytes
-              + rejected.heapBytes()
-              + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
+      countRetained();
       if (!reading
           && !closed
           && !halfClosed
           && ending == null
-          && inFlightBytes < limits.maxUnansweredBytes()
+          && awaited == null
           && inFlightMessages < limits.maxUnansweredMessages()) {
         reading = true;
         call.request(1);
       }
     }
 
-    private void endOnLoop(BrokerException reason) {
+    private void dropAwaited() {
+      if (awaited != null) {
+        awaited.release();
+        awaited = null;
+      }
+    }
+
+    private void endOnLoop(RuntimeException reason) {
+      dropAwaited();
       if (ending == null) {
         ending = reason;
       }
@@ -299,7 +379,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void closeIfComplete() {
-      if (closed || !inFlight.isEmpty()) {
+      if (closed || inFlightMessages > 0 || awaited != null) {
         return;
       }
       if (ending != null) {

@@ -144,14 +144,17 @@ final class StreamOutbound implements Outbound {
   }
 
   @Override
-  public void sendBroadcast(byte[] frame) {
+  public boolean sendBroadcast(byte[] frame) {
     long needed = unreadBytesAfter(frame);
     if (reservation.tryGrowTo(needed)) {
       send(frame);
     } else if (isReady() && handler.broadcasts().tryRetain(meter.client(), frame)) {
       pendingBroadcast = frame;
       awaitRoom(needed);
+    } else {
+      return false;
     }
+    return true;
   }
 
   @Override

@@ -162,6 +162,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
           TIMED_OUT,
           CONFLICT,
           SHUTTING_DOWN,
+          OVERLOADED,
           REPLICA_UNAVAILABLE,
           ARCHIVE_NOT_OPEN,
           ARCHIVE_UNAVAILABLE ->
@@ -216,7 +217,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     return switch (rejection.reason()) {
       case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
       case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
-      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may be available sooner
+      case SHUTTING_DOWN, OVERLOADED, REPLICA_UNAVAILABLE ->
+          1000; // another node may be available sooner
       case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // waits for a database to recover
       case DISK_FULL -> 2000; // waits for a purge or for messages to expire

@@ -23,8 +23,6 @@ import org.raftbroker.message.NewMessage;
  *     silently wait instead of being rejected, which would also block its other calls
  * @param maxStreamsPerConnection maximum number of subscriptions and publish streams on one
  *     connection; 1 to 1000000, default 1000. Further streams are rejected with TOO_MANY_STREAMS
- * @param maxUnansweredBytes maximum total size of in-flight messages on a publish stream; 8 MiB. At
- *     this limit the node stops reading the stream
  * @param maxUnansweredMessages maximum number of in-flight messages on a publish stream; 20,000. At
  *     this limit the node stops reading the stream
  * @param handshakeTimeout how long a new connection may take for the HTTP/2 handshake; 10 s
@@ -39,7 +37,6 @@ public record LimitsConfig(
     Duration idempotencyWindow,
     int maxUnaryCalls,
     int maxStreamsPerConnection,
-    int maxUnansweredBytes,
     int maxUnansweredMessages,
     Duration handshakeTimeout,
     Duration maxConnectionAge,
@@ -58,7 +55,6 @@ public record LimitsConfig(
           Duration.ofHours(1),
           4_000,
           1_000,
-          8 * MIB,
           20_000,
           Duration.ofSeconds(10),
           Duration.ZERO,
@@ -84,7 +80,6 @@ public record LimitsConfig(
             Duration.ofDays(7)),
         DEFAULT.maxUnaryCalls,
         yaml.count("maxStreamsPerConnection", DEFAULT.maxStreamsPerConnection, 1, 1_000_000),
-        DEFAULT.maxUnansweredBytes,
         DEFAULT.maxUnansweredMessages,
         DEFAULT.handshakeTimeout,
         yaml.duration(

@@ -26,6 +26,7 @@ public final class Request<T> {
   private long heapBytes = -1;
   private boolean isCompressionBomb;
   private @Nullable T message;
+  private Runnable onDecode = () -> {};
 
   Request(RequestDecoder<T> decoder, byte[] frame, boolean isCompressed) {
     this.decoder = decoder;
@@ -39,7 +40,12 @@ public final class Request<T> {
     return isCompressed || wireBytes > MAX_CHEAP_BYTES;
   }
 
-  int wireBytes() {
+  /** Sets a callback for when the handler starts to use the request. */
+  void onDecode(Runnable callback) {
+    onDecode = callback;
+  }
+
+  public int wireBytes() {
     return wireBytes;
   }
 
@@ -62,6 +68,7 @@ public final class Request<T> {
    */
   public T message() {
     if (message == null) {
+      onDecode.run();
       byte[] bytes = uncompressed();
       if (heapBytes < 0) {
         heapBytes = decoder.measure(bytes);

@@ -45,11 +45,17 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
           private boolean closed;
 
           @Override
+          public void request(int count) {
+            meter.inbound().request(count, call::request);
+          }
+
+          @Override
           public void close(Status status, Metadata trailers) {
             if (closed) {
               return; // ignore a second close by gRPC's reflection service
             }
             closed = true;
+            meter.inbound().releaseMemory();
             if (isExpensive && !status.isOk()) {
               scheduler.markWasted();
             }
@@ -69,6 +75,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
 
   @Override
   public void onMessage(Request<Q> request) {
+    request.onDecode(meter.inbound()::releaseMemory);
     requests.add(request);
     isExpensive = request.mayBeExpensive();
     queuedBytes += request.wireBytes();

@@ -8,8 +8,11 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.grpc.call.UnaryHandler.Kind;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * Binds handlers to the methods of a generated service and replaces the generated marshallers.
@@ -21,6 +24,7 @@ public final class ServiceBinding {
   private final EventLoops loops;
   private final RequestObserver observer;
   private final List<ServerMethodDefinition<?, ?>> methods = new ArrayList<>();
+  private @Nullable FairLimiter publishes;
 
   public ServiceBinding(
       ServiceDescriptor generated,
@@ -31,6 +35,18 @@ public final class ServiceBinding {
     this.limits = limits;
     this.loops = loops;
     this.observer = observer;
+  }
+
+  /** Sets the limit that all methods of kind {@code PUBLISH} share. */
+  public ServiceBinding limitPublishes(FairLimiter pending) {
+    publishes = pending;
+    return this;
+  }
+
+  private FairLimiter limit(Kind kind) {
+    return kind == Kind.PUBLISH
+        ? Objects.requireNonNull(publishes)
+        : FairLimiter.perKey(Kind.MAX_BYTES);
   }
 
   /**
@@ -54,7 +70,7 @@ public final class ServiceBinding {
       UnaryHandler.Completed<Q, A> responded) {
     return bind(
         method.toBuilder(requests(method), method.getResponseMarshaller()).build(),
-        new UnaryHandler<>(kind, does, responded, kind.newLimit(), loops, observer));
+        new UnaryHandler<>(kind, does, responded, limit(kind), loops, observer));
   }
 
   /** Binds an administrative method whose calls go to the audit log. */
@@ -75,8 +91,7 @@ public final class ServiceBinding {
       MethodDescriptor<Q, ?> method,
       UnaryHandler.Method<Q, Encoded> does,
       UnaryHandler.Completed<Q, Encoded> responded) {
-    return encoded(
-        method, new UnaryHandler<>(kind, does, responded, kind.newLimit(), loops, observer));
+    return encoded(method, new UnaryHandler<>(kind, does, responded, limit(kind), loops, observer));
   }
 
   /** Binds a method of one of gRPC's standard services, so that the same limits apply to it. */

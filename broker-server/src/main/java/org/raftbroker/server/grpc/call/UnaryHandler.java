@@ -21,13 +21,14 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.server.transport.ResponseBudget;
+import org.raftbroker.time.FairLimiter;
 
 /** Handles a unary call: invokes the method and sends its response or error. */
 public record UnaryHandler<Q, A>(
     Kind kind,
     Method<Q, A> method,
     Completed<Q, A> responded,
-    @Nullable ConcurrencyLimit limit,
+    FairLimiter limit,
     EventLoops loops,
     RequestObserver observer)
     implements ServerCallHandler<Request<Q>, A> {
@@ -35,8 +36,8 @@ public record UnaryHandler<Q, A>(
    * A method's cost class, which determines how many calls a client may have in flight on a node.
    */
   public enum Kind {
-    /** Has no concurrency limit, because the shard's backlog limit already bounds publishes. */
-    PUBLISH(0),
+    /** Counts toward the node's pending publishes. */
+    PUBLISH(8192),
     /**
      * The cost is proportional to the request size, and most of the time is spent waiting for
      * replication.
@@ -50,14 +51,13 @@ public record UnaryHandler<Q, A>(
     /** May scan a store or build a response of megabytes. */
     ADMIN(4);
 
-    private final int maxCalls;
+    /** Maximum in-flight bytes per client and method. Further calls wait, still encoded. */
+    static final long MAX_BYTES = 8 << 20;
+
+    private final long callBytes;
 
     Kind(int maxCalls) {
-      this.maxCalls = maxCalls;
-    }
-
-    @Nullable ConcurrencyLimit newLimit() {
-      return maxCalls == 0 ? null : new ConcurrencyLimit(maxCalls);
+      this.callBytes = MAX_BYTES / maxCalls;
     }
   }
 
@@ -119,7 +119,7 @@ public record UnaryHandler<Q, A>(
     private long arrivedNanos;
     private boolean closed;
     private boolean isRunning;
-    private ConcurrencyLimit.@Nullable Permit permit;
+    private FairLimiter.@Nullable Permit permit;
     private @Nullable Future<?> tooLate;
 
     // Written before the handoff to the event loop, read after it.
@@ -157,17 +157,14 @@ public record UnaryHandler<Q, A>(
       if (closed) {
         return;
       }
-      if (limit == null) {
-        invoke();
-        return;
-      }
+
       try {
-        permit = limit.permit(meter.client(), request().heapBytes(), () -> resume(this::invoke));
+        permit = limit.permit(meter.client(), kind.callBytes + request().heapBytes());
       } catch (RuntimeException e) {
         reject(e);
         return;
       }
-      if (permit.acquire()) {
+      if (permit.acquire(() -> resume(this::invoke))) {
         invoke();
       } else if (request().isCompressionBomb()) {
         loops.scheduler().markWasted();

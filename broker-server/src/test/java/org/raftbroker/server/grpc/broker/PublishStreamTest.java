@@ -1,13 +1,16 @@
 package org.raftbroker.server.grpc.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status.Code;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,7 +19,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -28,6 +33,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
@@ -43,6 +49,7 @@ import org.raftbroker.server.grpc.call.LimitsConfig;
 final class PublishStreamTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("body");
   private static final ByteString KIB = ByteString.copyFrom(new byte[1024]);
+  private static final ByteString MIB = ByteString.copyFrom(new byte[1 << 20]);
 
   @TempDir Path directory;
 
@@ -192,13 +199,13 @@ final class PublishStreamTest {
     Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
     rejectPublishes(diskFull(Duration.ofHours(1)));
     PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
-    for (int i = 0; i < 2_000; i++) {
+    for (int i = 0; i < 9_000; i++) {
       frame.addMessages(message("jobs." + i));
     }
 
     open(responses).onNext(frame.build());
 
-    assertThat(take(responses, 2_000)).allMatch(PublishResult::hasError);
+    assertThat(take(responses, 9_000)).allMatch(PublishResult::hasError);
     assertThat(Rejection.of(responses.end()).reason()).isEqualTo("DISK_FULL");
   }
 
@@ -270,30 +277,114 @@ final class PublishStreamTest {
     assertThat(responses.end()).isNull();
   }
 
+  /** Regression test: frames beyond the pending limit were received and then rejected. */
   @Test
-  void serverStopsReadingWhileTooManyBytesAreInFlight() throws Exception {
-    started =
-        TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredBytes", 64 * 1024)))
-            .holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
-    for (int i = 0; i < 1000; i++) {
-      requests.onNext(
-          PublishStreamRequest.newBuilder()
-              .addMessages(message("orders").toBuilder().setBody(KIB))
-              .build());
+  void streamsWaitWhileTooManyBytesArePending() throws Exception {
+    started = TestNode.alone(directory).holdPublishes();
+    List<Received<PublishStreamRequest, PublishStreamResponse>> streams = new ArrayList<>();
+    for (int i = 0; i < 24; i++) {
+      streams.add(Received.all());
+      var requests = open(streams.get(i));
+      for (int frame = 0; frame < 4; frame++) {
+        requests.onNext(
+            PublishStreamRequest.newBuilder().addMessages(large("import." + i)).build());
+      }
     }
 
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() > 50);
-    Awaitility.await()
-        .during(300, TimeUnit.MILLISECONDS)
-        .atMost(10, TimeUnit.SECONDS)
-        .until(() -> node().heldMessages() <= 64);
-
+    awaitBackpressure();
     node().releasePublishes();
-    assertThat(take(responses, 1000)).extracting(PublishResult::getId).doesNotContain(0L);
-    requests.onCompleted();
-    assertThat(responses.end()).isNull();
+
+    for (var responses : streams) {
+      assertThat(take(responses, 4))
+          .extracting(PublishResult::getId)
+          .containsExactly(1L, 2L, 3L, 4L);
+    }
+    Awaitility.await().until(() -> node().pending.weight() == 0);
+  }
+
+  /** Regression test: all calls uploaded at once, and most were then cancelled. */
+  @Test
+  void unaryCallsWaitBeforeUploading() {
+    started = TestNode.alone(directory).holdPublishes();
+    var stub = BrokerGrpc.newFutureStub(node().channel());
+    var calls = IntStream.range(0, 100).mapToObj(i -> stub.publish(large("import"))).toList();
+
+    awaitBackpressure();
+    node().releasePublishes();
+
+    calls.forEach(call -> assertThat(call).succeedsWithin(Duration.ofMinutes(1)));
+  }
+
+  @Test
+  void excessCallsGetAnErrorWithAReason() throws Exception {
+    started = TestNode.alone(directory).holdPublishes();
+    var stub = BrokerGrpc.newFutureStub(node().channel());
+    var request = message("import").toBuilder().setBody(MIB.substring(0, 70_000)).build();
+    var calls = IntStream.range(0, 800).mapToObj(i -> stub.publish(request)).toList();
+
+    Awaitility.await()
+        .atMost(1, TimeUnit.MINUTES)
+        .until(() -> calls.stream().anyMatch(Future::isDone));
+
+    Future<?> shed = calls.stream().filter(Future::isDone).findFirst().orElseThrow();
+    assertThatThrownBy(shed::get)
+        .cause()
+        .satisfies(e -> assertThat(Rejection.of(e).reason()).isEqualTo("TOO_MANY_PENDING"));
+    node().releasePublishes();
+  }
+
+  private void awaitBackpressure() {
+    Awaitility.await()
+        .atMost(1, TimeUnit.MINUTES)
+        .until(() -> node().pending.waiting() >= 4 && node().heldMessages() == 8);
+  }
+
+  private static PublishRequest large(String subject) {
+    return message(subject).toBuilder().setBody(MIB).build();
+  }
+
+  @Test
+  void unorderedResultsDoNotWaitForAnotherShard() throws Exception {
+    started = TestNode.alone(directory);
+    String[] subjects = subjectsOfDifferentShards();
+    shardOf(subjects[0]).holdPublishes();
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+
+    openUnordered(responses)
+        .onNext(frame(subjects[0]).toBuilder().addMessages(message(subjects[1])).build());
+
+    assertThat(take(responses, 1).get(0).getSequence()).isEqualTo(2);
+    assertThat(responses.next().getResultsList()).as("a heartbeat").isEmpty();
+    node().releasePublishes();
+    assertThat(take(responses, 1).get(0).getSequence()).isOne();
+  }
+
+  @Test
+  void unorderedStreamFencesASubjectUntilTheClientResumesIt() throws Exception {
+    started = TestNode.alone(directory);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    var requests = openUnordered(responses);
+    rejectPublishes(new BrokerException(Reason.NO_QUORUM, "no majority"));
+    requests.onNext(frame("orders"));
+    assertThat(take(responses, 1)).allMatch(PublishResult::hasError);
+    rejectPublishes(null);
+
+    requests.onNext(frame("orders"));
+    assertThat(take(responses, 1)).allMatch(PublishResult::hasError);
+    requests.onNext(frame("orders").toBuilder().addResumedSubjects("orders").build());
+
+    assertThat(take(responses, 1))
+        .containsExactly(PublishResult.newBuilder().setId(1).setSequence(3).build());
+  }
+
+  private StreamObserver<PublishStreamRequest> openUnordered(
+      StreamObserver<PublishStreamResponse> responses) {
+    Metadata headers = new Metadata();
+    headers.put(Metadata.Key.of("publish-results", Metadata.ASCII_STRING_MARSHALLER), "unordered");
+    return node()
+        .asyncBroker()
+        .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+        .publishStream(responses);
   }
 
   @Test

@@ -1,0 +1,74 @@
+package org.raftbroker.server.config;
+
+import static org.raftbroker.config.ConfigSection.MIB;
+
+/**
+ * The division of a node's memory, in bytes. Each budget is for the whole node, regardless of the
+ * shard count. The heap budgets add up to seven eighths of the heap; the rest is for the JVM's and
+ * the libraries' own objects, and for garbage.
+ *
+ * @param settings the three budgets that an operator can set: the log cache, the subscription cache
+ *     and the pending publishes
+ * @param store the stores' caches of subjects and cursors
+ * @param groups the subjects and leases of consumer groups
+ * @param payloads messages on their way to workers
+ * @param archive batches on their way to the databases
+ * @param connections the state of idle connections
+ * @param calls open calls and their buffered requests, which are partly in direct memory
+ * @param responses unread responses, which are in direct memory only
+ */
+public record MemoryPlan(
+    long settings,
+    long store,
+    long groups,
+    long payloads,
+    long archive,
+    long connections,
+    long calls,
+    long responses) {
+  // Relative weights. In the smallest node with embedded storage, each unit is one MiB.
+  private static final int STORE = 28;
+  private static final int GROUPS = 24;
+  private static final int PAYLOADS = 16;
+  private static final int ARCHIVE = 28;
+  private static final int CONNECTIONS = 24;
+  private static final int CALLS = 44;
+
+  /** Divides the heap that the settings leave free. */
+  public static MemoryPlan of(long heapBytes, long settings, boolean hasArchive) {
+    int archive = hasArchive ? ARCHIVE : 0;
+    long unit =
+        (heapBytes / 8 * 7 - settings)
+            / (STORE + GROUPS + PAYLOADS + archive + CONNECTIONS + CALLS);
+    return new MemoryPlan(
+        settings,
+        STORE * unit,
+        GROUPS * unit,
+        PAYLOADS * unit,
+        archive * unit,
+        CONNECTIONS * unit,
+        CALLS * unit,
+        heapBytes / 4);
+  }
+
+  static long maxSettings(long heapBytes) {
+    return heapBytes / 3 * 2;
+  }
+
+  static long defaultLog(long heapBytes) {
+    return wholeMebibytes(heapBytes / 8);
+  }
+
+  static long defaultTail(long heapBytes) {
+    return wholeMebibytes(heapBytes / 14);
+  }
+
+  /** The default is capped, because a longer queue adds only latency. */
+  static long defaultPublishes(long heapBytes) {
+    return Math.min(wholeMebibytes(heapBytes / 14), 64L * MIB);
+  }
+
+  private static long wholeMebibytes(long bytes) {
+    return Math.max(16, bytes / MIB) * MIB;
+  }
+}

@@ -1,0 +1,186 @@
+package org.raftbroker.server.transport;
+
+import io.netty.buffer.ByteBuf;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.FairLimiter;
+
+/**
+ * Lets a client upload a large request only once the node has memory for it. A stream's HTTP/2
+ * window is small, so waiting requests stay with their senders. The length prefix of a request
+ * tells how much to reserve, and the window then opens by that amount.
+ *
+ * <p>Confined to the call's event loop.
+ */
+public final class InboundFlow {
+  /** The initial window. Requests up to this size need neither a reservation nor a round trip. */
+  static final int WINDOW_BYTES = 64 << 10;
+
+  /** The window of connections and of trusted streams: a gigabit link with a 64 ms round trip. */
+  static final int MAX_WINDOW_BYTES = 8 << 20;
+
+  /** The size of gRPC's message prefix (compression flag and length). */
+  static final int PREFIX_BYTES = 5;
+
+  /**
+   * An upload loses its reservation unless this fraction of it arrives every second, so that slow
+   * senders cannot block others. It then continues at the expense of the {@link CallBudget}.
+   */
+  private static final int PROGRESS_FRACTION = 32;
+
+  private final MeteredCall call;
+  private final MeteredConnection connection;
+  private final CallBudget budget;
+  private final Queue<Upload> uploads = new ArrayDeque<>(0);
+
+  private long receivedBytes;
+  private long requestEnd;
+  private int prefixBytes;
+  private int length;
+  private long announced;
+  private long requested;
+  private long demanded;
+  private IntConsumer deframer = count -> {};
+  private int windowBytes = WINDOW_BYTES;
+  private boolean isWaiting;
+  private boolean isHalfClosed;
+  private boolean isTrusted;
+
+  // Volatile, because the health service closes calls from other threads.
+  private volatile FairLimiter.@Nullable Permit permit;
+  private volatile @Nullable Future<?> progressCheck;
+
+  /** A large request: its index among the stream's requests, its size, and its end offset. */
+  private record Upload(long index, int bytes, long end) {}
+
+  InboundFlow(MeteredCall call, MeteredConnection connection, CallBudget budget) {
+    this.call = call;
+    this.connection = connection;
+    this.budget = budget;
+  }
+
+  /** Exempts a peer's call, whose requests the peer has already admitted. */
+  void trust() {
+    isTrusted = true;
+    connection.setWindow(call.stream(), MAX_WINDOW_BYTES);
+  }
+
+  /** Passes the handler's demand for requests to gRPC's deframer, as they are admitted. */
+  public void request(int count, IntConsumer target) {
+    deframer = target;
+    demanded += count;
+    if (isTrusted) {
+      announced = demanded;
+    }
+    advance();
+  }
+
+  /** Returns whether the next request is waiting for memory. */
+  public boolean isWaiting() {
+    return isWaiting;
+  }
+
+  /** Releases the memory that was reserved for the latest request. Thread-safe. */
+  public void releaseMemory() {
+    FairLimiter.Permit held = permit;
+    Future<?> check = progressCheck;
+    if (held != null) {
+      permit = null;
+      held.release();
+    }
+    if (check != null) {
+      check.cancel(false);
+    }
+  }
+
+  /** Finds the length prefixes in a DATA frame, without consuming it. */
+  void onData(ByteBuf data, boolean isLast) {
+    long start = receivedBytes;
+    receivedBytes += data.readableBytes();
+    while (!isTrusted && requestEnd < receivedBytes) {
+      // The compression flag is shifted out.
+      length =
+          (length << Byte.SIZE)
+              | data.getUnsignedByte(data.readerIndex() + (int) (requestEnd++ - start));
+      if (++prefixBytes == PREFIX_BYTES) {
+        prefixBytes = 0;
+        requestEnd += Integer.toUnsignedLong(length);
+        // gRPC rejects an oversized request as soon as it reads the prefix.
+        if (length > WINDOW_BYTES && length <= budget.maxRequestBytes()) {
+          uploads.add(new Upload(announced, length, requestEnd));
+        }
+        announced++;
+      }
+    }
+    isHalfClosed = isLast;
+    advance();
+  }
+
+  private void advance() {
+    while (!isWaiting && requested < demanded && (requested < announced || isHalfClosed)) {
+      Upload next = uploads.peek();
+      if (next != null && next.index == requested) {
+        reserve(uploads.remove());
+      } else {
+        requested++;
+        adaptWindow();
+        deframer.accept(1);
+      }
+    }
+  }
+
+  private void reserve(Upload upload) {
+    releaseMemory();
+    FairLimiter.Permit next = budget.uploads().permit(call.client(), upload.bytes);
+    permit = next;
+    Runnable resume =
+        () -> {
+          if (permit != null) { // otherwise, the call has ended
+            receive(upload);
+            advance();
+          }
+        };
+    isWaiting = true;
+    if (next.acquire(() -> connection.loop().execute(resume))) {
+      receive(upload);
+    }
+  }
+
+  private void receive(Upload upload) {
+    isWaiting = false;
+    connection.openWindow(call.stream(), upload.bytes);
+    watchProgress(upload);
+  }
+
+  private void watchProgress(Upload upload) {
+    long expected = receivedBytes + upload.bytes / PROGRESS_FRACTION;
+    Runnable check =
+        () -> {
+          if (receivedBytes >= upload.end && (isHalfClosed || call.isStream())) {
+            return; // the request is waiting for its handler
+          }
+          if (receivedBytes < expected || receivedBytes > upload.end) {
+            releaseMemory();
+          } else {
+            watchProgress(upload);
+          }
+        };
+    progressCheck = connection.loop().schedule(check, 1, TimeUnit.SECONDS);
+  }
+
+  /** Lets a stream send ahead of its handler. The window grows with use, up to a fair share. */
+  private void adaptWindow() {
+    if (call.isStream() && !isTrusted) {
+      long share = Math.min(Math.min(receivedBytes, budget.readAheadBytes()), MAX_WINDOW_BYTES);
+      int bytes = Math.max(WINDOW_BYTES, Integer.highestOneBit((int) share));
+      if (bytes != windowBytes) {
+        windowBytes = bytes;
+        connection.setWindow(call.stream(), bytes);
+      }
+    }
+  }
+}

@@ -1,0 +1,53 @@
+package org.raftbroker.server.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class MemoryPlanTest {
+  @ParameterizedTest
+  @CsvSource({"216, false", "216, true", "1194, false", "8192, true"})
+  void budgetsFitTheHeapAndDirectMemory(long heapMebibytes, boolean hasArchive) {
+    long heap = heapMebibytes << 20;
+    long defaults =
+        MemoryPlan.defaultLog(heap)
+            + MemoryPlan.defaultTail(heap)
+            + MemoryPlan.defaultPublishes(heap);
+    for (long settings : List.of(17L << 20, defaults, MemoryPlan.maxSettings(heap))) {
+      MemoryPlan plan = MemoryPlan.of(heap, settings, hasArchive);
+
+      assertThat(
+              settings
+                  + plan.store()
+                  + plan.groups()
+                  + plan.payloads()
+                  + plan.archive()
+                  + plan.connections()
+                  + plan.calls())
+          .isLessThanOrEqualTo(heap / 8 * 7);
+      assertThat(plan.calls() * 5 / 4 + plan.responses() * 3 / 2)
+          .as("the hard limits, against the launcher's allowance for network buffers")
+          .isLessThan(heap * 3 / 4);
+    }
+  }
+
+  @Test
+  void rejectsSettingsThatFitOnlySeparately(@TempDir Path directory) throws IOException {
+    long bytes = Runtime.getRuntime().maxMemory() * 2 / 5;
+    Path file =
+        MinimalConfig.with(
+            directory,
+            "raft: {logMemoryBytes: " + bytes + "}\ndelivery: {tailBytes: " + bytes + "}\n");
+
+    assertThatThrownBy(() -> NodeConfig.load(file, Map.of()))
+        .hasMessageContaining("increase BROKER_MEMORY");
+  }
+}
