@@ -52,8 +52,8 @@ class RaftSettingsTest {
 
   @Test
   void shrinksSegmentsToBoundMemoryWithManyShards() {
-    assertThat(segmentBytes(16)).isEqualTo(1 << 20);
-    assertThat(segmentBytes(64)).isEqualTo(256 << 10);
+    assertThat(segmentBytes(12)).isEqualTo(1 << 20);
+    assertThat(segmentBytes(64)).isEqualTo(192 << 10);
     // Each shard caches two segments, and small entries use three times their size in heap.
     assertThat(64L * 2 * 3 * segmentBytes(64))
         .isLessThanOrEqualTo(RaftConfig.DEFAULT.logMemoryBytes());

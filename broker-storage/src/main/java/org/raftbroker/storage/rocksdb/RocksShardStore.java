@@ -102,9 +102,9 @@ public final class RocksShardStore implements AutoCloseable {
   RocksShardStore(Database db, StoreBudget unsplit) {
     this.db = db;
     this.budget = unsplit;
-    this.subjects = new RecentSubjects(() -> budget.subjectBytes());
+    this.subjects = new RecentSubjects(this::stateCacheBytes);
     this.subjectRows = new SubjectRows(db, subjects);
-    this.settings = new SettingsRows(subjectRows, () -> budget.subjectBytes());
+    this.settings = new SettingsRows(subjectRows, () -> budget.subjectBytes() / 4 * 3);
     this.keys = new KeyRows(this, () -> budget.cacheBytes());
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
@@ -134,6 +134,10 @@ public final class RocksShardStore implements AutoCloseable {
     fitBudget();
     loadOrigins();
     loadSettings();
+  }
+
+  private long stateCacheBytes() {
+    return Math.max(budget.subjectBytes() / 4, budget.subjectBytes() - settings.bytes());
   }
 
   private void fitBudget() {

@@ -59,6 +59,10 @@ final class SettingsRows {
     return lacksBodyLimits ? OptionalInt.empty() : OptionalInt.of(0);
   }
 
+  long bytes() {
+    return bytes;
+  }
+
   /** Caches a subject's current settings. */
   void remember(Subject subject, SubjectSettings settings) {
     int taken = SETTINGS_BYTES + subject.name().length();

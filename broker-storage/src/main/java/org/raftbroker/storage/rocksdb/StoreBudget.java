@@ -6,8 +6,7 @@ import org.raftbroker.message.HashRange;
  * One store's share of the node's storage budgets. Immutable.
  *
  * @param shares the number of shares into which the node's budgets are divided
- * @param heapBytes the maximum heap memory for subject states in all stores; settings get the same
- *     amount
+ * @param heapBytes the maximum heap memory for the caches of all stores
  * @param bufferBytes the maximum memory for the write buffers of all stores
  * @param journalBytes the maximum disk space for this store's journal
  */
@@ -25,15 +24,16 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
     return new StoreBudget(now, heapBytes, bufferBytes, journalBytes * shares / now);
   }
 
+  /** Returns the heap budget for subject states and settings together. */
   long subjectBytes() {
-    return heapBytes / shares;
+    return heapBytes / shares - 3 * cacheBytes();
   }
 
   /**
    * Returns the heap budget for each of three caches: idempotency keys, cursors and pending work.
    */
   long cacheBytes() {
-    return subjectBytes() / 16;
+    return heapBytes / shares / 16;
   }
 
   long writeBufferBytes() {

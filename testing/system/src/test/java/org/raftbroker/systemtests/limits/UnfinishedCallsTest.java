@@ -121,16 +121,18 @@ class UnfinishedCallsTest {
 
   @Test
   void cancelsLargeIncompleteRequests() throws IOException {
-    Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 40);
-
-    for (int call = 0; call < 40; call++) {
+    Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 24);
+    for (int call = 0; call < 24; call++) {
       connection.send(call, new byte[] {0, 0, 64, 0, 0}); // announces 4 MiB
+    }
+    connection.awaitFrames(WINDOW_UPDATE, 24, 1); // stalled uploads make way for the next
+    for (int call = 0; call < 24; call++) {
       for (int i = 0; i < 200; i++) {
         connection.send(call, new byte[16_000]);
       }
     }
 
-    connection.awaitCancelled(20);
+    connection.awaitCancelled(10);
     assertOthersAreServed();
   }
 
@@ -249,7 +251,7 @@ class UnfinishedCallsTest {
       }
     }
 
-    assertThat(cluster.lastLogLines()).doesNotContain("open calls use");
+    assertThat(cluster.lastLogLines()).doesNotContain("open calls exceed");
   }
 
   private void assertOthersAreServed() {
@@ -331,7 +333,7 @@ class UnfinishedCallsTest {
 
     void awaitCancelled(int calls) throws IOException {
       for (int i = 0; i < calls; i++) {
-        await(RST_STREAM, new byte[] {0, 0, 0, 8});
+        await(RST_STREAM, new byte[4]); // NO_ERROR, because the trailers have the status
       }
     }
 

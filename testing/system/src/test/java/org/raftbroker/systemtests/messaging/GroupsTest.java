@@ -27,6 +27,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
+import org.raftbroker.proto.PullRequest;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.SubscribeRequest;
@@ -39,6 +40,7 @@ import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DeleteGroupRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
@@ -281,6 +283,27 @@ class GroupsTest {
   }
 
   /** Reads messages, asserts that they have no gaps or duplicates, and returns the last message. */
+  /** Regression test: the shard that the node itself led served almost every call. */
+  @Test
+  @Tag("slow")
+  void pullServesAllShardsInTurn(LocalCluster cluster) {
+    NodeClient node = cluster.client(1);
+    Receiver.create(node, "turns", subjects("turns.>"));
+    IntStream.range(0, 180).forEach(i -> node.publish("turns." + i, "m"));
+    var pull =
+        PullRequest.newBuilder().setGroup("turns").setMaxMessages(1).setWaitMillis(10_000).build();
+
+    Map<Integer, Integer> byShard = new HashMap<>();
+    for (int i = 0; i < 60; i++) {
+      String subject =
+          node.broker(TIMEOUT).pull(pull).getBatches(0).getMessages(0).getLease().getSubject();
+      var describe = DescribeSubjectRequest.newBuilder().setSubject(subject).build();
+      byShard.merge(admin(cluster).describeSubject(describe).getShard(), 1, Integer::sum);
+    }
+
+    assertThat(byShard.values()).hasSize(3).allMatch(count -> count >= 12);
+  }
+
   private static MessageResponse read(
       Inbox<MessageResponse> inbox, int messages, Set<String> received)
       throws InterruptedException {

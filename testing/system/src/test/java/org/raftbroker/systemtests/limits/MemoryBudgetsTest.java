@@ -1,0 +1,197 @@
+package org.raftbroker.systemtests.limits;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptors;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.stub.MetadataUtils;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.LongAccumulator;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.PublishResult;
+import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.admin.CreateGroupRequest;
+import org.raftbroker.proto.admin.DescribeClusterRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.scale.Usage;
+import org.raftbroker.systemtests.support.OwnCluster;
+
+/** Fills all budgets of the smallest nodes at once, with many shards and several clients. */
+@Tag("system")
+@Tag("slow")
+@Isolated
+@EnabledOnOs(OS.LINUX)
+class MemoryBudgetsTest {
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
+  private static final ByteString MIB = randomBytes(1 << 20);
+  private static final int CLIENTS = 6;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  private final List<AutoCloseable> connections = new ArrayList<>();
+
+  @AfterEach
+  void disconnect() throws Exception {
+    for (AutoCloseable connection : connections) {
+      connection.close();
+    }
+    connections.clear();
+  }
+
+  @Test
+  void nodesSurviveWithAllBudgetsFull(@TempDir Path directory) throws Exception {
+    LocalCluster cluster = own.start(new ClusterSpec(3, 8, ""), directory);
+    NodeClient first = cluster.client(1);
+    fillSubjectCaches(first);
+    for (String group : List.of("jobs", "large")) {
+      var unused =
+          first
+              .admin(TIMEOUT)
+              .createGroup(
+                  CreateGroupRequest.newBuilder()
+                      .setName(group)
+                      .setSettings(GroupSettings.newBuilder().addSubjects(group + ".>"))
+                      .setStart(GroupStart.newBuilder().setEarliest(true))
+                      .build());
+    }
+    for (int n = 1; n <= cluster.size(); n++) {
+      openIdleConnections(cluster, n);
+      for (int client = 0; client < CLIENTS; client++) {
+        openReaders(connect(cluster, n, client));
+      }
+    }
+
+    List<Future<PublishResponse>> publishes = new ArrayList<>();
+    for (int i = 0; i < cluster.size() * CLIENTS; i++) {
+      var stub =
+          BrokerGrpc.newFutureStub(connect(cluster, 1 + i % cluster.size(), CLIENTS + i))
+              .withDeadlineAfter(TIMEOUT);
+      for (int subject = 0; subject < 16; subject++) {
+        publishes.add(
+            stub.publish(
+                PublishRequest.newBuilder().setSubject("large." + subject).setBody(MIB).build()));
+      }
+    }
+    LongAccumulator peakBytes = new LongAccumulator(Math::max, 0);
+    Awaitility.await()
+        .atMost(TIMEOUT.multipliedBy(2))
+        .until(
+            () -> {
+              IntStream.rangeClosed(1, cluster.size())
+                  .forEach(n -> peakBytes.accumulate(cluster.node(n).residentBytes()));
+              return publishes.stream().allMatch(Future::isDone);
+            });
+
+    System.out.println("all budgets: peak resident MiB " + (peakBytes.get() >> 20));
+    assertThat(peakBytes.get()).isLessThan(768L << 20);
+    for (int n = 1; n <= cluster.size(); n++) {
+      assertThat(cluster.node(n).log())
+          .contains("open calls exceed")
+          .doesNotContain("OutOfMemory", "OutOfDirectMemory");
+      System.out.println(
+          "all budgets: live heap MiB " + (Usage.of(cluster.node(n)).liveHeapBytes() >> 20));
+    }
+    disconnect();
+    cluster.awaitAllReplicas();
+    assertThat(first.publish("afterwards", "x")).isOne();
+  }
+
+  private static void fillSubjectCaches(NodeClient node) {
+    for (int from = 0; from < 55_000; from += 1_000) {
+      var batch = PublishBatchRequest.newBuilder();
+      for (int i = from; i < from + 1_000; i++) {
+        batch.addMessages(
+            PublishRequest.newBuilder().setSubject("jobs." + i).setIdempotencyKey("key" + i));
+      }
+      assertThat(node.broker(TIMEOUT).publishBatch(batch.build()).getResultsList())
+          .noneMatch(PublishResult::hasError);
+    }
+  }
+
+  private void openIdleConnections(LocalCluster cluster, int n) {
+    for (int i = 0; i < 3_000; i++) {
+      NodeClient idle = cluster.newClient(n);
+      connections.add(idle);
+      // An unauthenticated connection would be the first to be closed.
+      var unused = idle.admin(TIMEOUT).describeCluster(DescribeClusterRequest.getDefaultInstance());
+    }
+  }
+
+  /**
+   * Opens workers that never settle, subscriptions that never read, and calls without a request.
+   */
+  private static void openReaders(Channel channel) {
+    for (int i = 0; i < 1_600; i++) {
+      channel
+          .newCall(BrokerGrpc.getFetchMethod(), CallOptions.DEFAULT)
+          .start(new ClientCall.Listener<>() {}, new Metadata());
+    }
+    open(
+            channel,
+            BrokerGrpc.getReceiveMethod(),
+            Worker.newBuilder().setGroup("jobs").setConcurrency(3_000).build())
+        .request(Integer.MAX_VALUE);
+    open(
+        channel,
+        BrokerGrpc.getReceiveMethod(),
+        Worker.newBuilder().setGroup("large").setConcurrency(4).build());
+    for (int subject = 0; subject < 16; subject++) {
+      open(
+          channel,
+          BrokerGrpc.getSubscribeMethod(),
+          SubscribeRequest.newBuilder().setSubject("large." + subject).build());
+    }
+  }
+
+  private static <Q, A> ClientCall<Q, A> open(
+      Channel channel, MethodDescriptor<Q, A> method, Q request) {
+    ClientCall<Q, A> call = channel.newCall(method, CallOptions.DEFAULT);
+    call.start(new ClientCall.Listener<>() {}, new Metadata());
+    call.sendMessage(request);
+    call.halfClose();
+    return call;
+  }
+
+  private Channel connect(LocalCluster cluster, int n, int client) {
+    NodeClient node = cluster.clientWithSmallWindow(n, 64 << 10);
+    connections.add(node);
+    Metadata headers = new Metadata();
+    headers.put(
+        Metadata.Key.of("x-forwarded-for", Metadata.ASCII_STRING_MARSHALLER), "192.0.2." + client);
+    return ClientInterceptors.intercept(
+        node.channel(), MetadataUtils.newAttachHeadersInterceptor(headers));
+  }
+
+  private static ByteString randomBytes(int size) {
+    byte[] bytes = new byte[size];
+    new Random(1).nextBytes(bytes);
+    return ByteString.copyFrom(bytes);
+  }
+}
