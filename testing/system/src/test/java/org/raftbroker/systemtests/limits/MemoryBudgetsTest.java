@@ -14,9 +14,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.LongAccumulator;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -38,10 +39,10 @@ import org.raftbroker.proto.admin.CreateGroupRequest;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
-import org.raftbroker.systemtests.scale.Usage;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /** Fills all budgets of the smallest nodes at once, with many shards and several clients. */
@@ -99,28 +100,37 @@ class MemoryBudgetsTest {
                 PublishRequest.newBuilder().setSubject("large." + subject).setBody(MIB).build()));
       }
     }
-    LongAccumulator peakBytes = new LongAccumulator(Math::max, 0);
+    Map<String, Long> peaks = new ConcurrentSkipListMap<>();
     Awaitility.await()
+        .pollInterval(Duration.ofSeconds(1))
         .atMost(TIMEOUT.multipliedBy(2))
         .until(
             () -> {
-              IntStream.rangeClosed(1, cluster.size())
-                  .forEach(n -> peakBytes.accumulate(cluster.node(n).residentBytes()));
+              IntStream.rangeClosed(1, cluster.size()).forEach(n -> sample(cluster.node(n), peaks));
               return publishes.stream().allMatch(Future::isDone);
             });
 
-    System.out.println("all budgets: peak resident MiB " + (peakBytes.get() >> 20));
-    assertThat(peakBytes.get()).isLessThan(768L << 20);
+    System.out.println("all budgets: " + peaks);
+    assertThat(peaks.get("resident")).isLessThan(768L << 20);
+    assertThat(peaks.get("broker_unread_bytes")).isGreaterThan(32L << 20);
+    assertThat(peaks.get("broker_publishes_waiting")).isPositive();
     for (int n = 1; n <= cluster.size(); n++) {
       assertThat(cluster.node(n).log())
           .contains("open calls exceed")
           .doesNotContain("OutOfMemory", "OutOfDirectMemory");
-      System.out.println(
-          "all budgets: live heap MiB " + (Usage.of(cluster.node(n)).liveHeapBytes() >> 20));
     }
     disconnect();
     cluster.awaitAllReplicas();
     assertThat(first.publish("afterwards", "x")).isOne();
+  }
+
+  private static void sample(BrokerProcess node, Map<String, Long> peaks) {
+    peaks.merge("resident", node.residentBytes(), Math::max);
+    node.httpBody("/metrics")
+        .lines()
+        .filter(line -> line.matches("broker_(unread_bytes|publishes_waiting) .*"))
+        .map(line -> line.split(" ", -1))
+        .forEach(metric -> peaks.merge(metric[0], (long) Double.parseDouble(metric[1]), Math::max));
   }
 
   private static void fillSubjectCaches(NodeClient node) {
