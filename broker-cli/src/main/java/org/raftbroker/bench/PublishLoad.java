@@ -1,14 +1,20 @@
 package org.raftbroker.bench;
 
 import com.google.protobuf.ByteString;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
+import org.raftbroker.client.RetryPolicy;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResponse;
 
 /** Publishes from all clients, with a limited number of in-flight messages in total. */
 final class PublishLoad implements Load {
@@ -31,7 +37,7 @@ final class PublishLoad implements Load {
   private final int bodyBytes;
   private final ByteString randomBytes;
 
-  /** Publishes a message through either the streaming or the unary client API. */
+  /** Publishes a message through either the streaming or the unary RPC. */
   interface Mode {
     CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
   }
@@ -101,7 +107,15 @@ final class PublishLoad implements Load {
 
   private static Mode modeOf(BrokerClient client, PublishMode mode) {
     if (mode == PublishMode.UNARY) {
-      return client::publish;
+      String keyPrefix = "#" + Long.toHexString(new SecureRandom().nextLong()) + "-";
+      AtomicLong count = new AtomicLong();
+      return (subject, body) -> {
+        var request = PublishRequest.newBuilder().setSubject(subject).setBody(body);
+        request.setIdempotencyKey(keyPrefix + count.incrementAndGet());
+        return client
+            .call(BrokerGrpc.getPublishMethod(), request.build(), RetryPolicy.ALWAYS)
+            .thenApply(PublishResponse::getId);
+      };
     }
     Publisher publisher = client.publisher(); // closed together with the client
     return publisher::publish;

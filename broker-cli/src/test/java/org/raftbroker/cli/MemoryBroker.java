@@ -114,7 +114,7 @@ public final class MemoryBroker implements AutoCloseable {
     return calls.get();
   }
 
-  /** Rejects the next unary calls with NO_QUORUM. */
+  /** Rejects the next unary calls and stream messages with NO_QUORUM. */
   public void rejectNext(int count) {
     rejections.set(count);
   }
@@ -182,9 +182,7 @@ public final class MemoryBroker implements AutoCloseable {
   private <T> void reply(StreamObserver<T> response, Supplier<T> result) {
     calls.incrementAndGet();
     try {
-      if (rejections.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
-        throw new Rejection(Status.Code.UNAVAILABLE, "NO_QUORUM", "shard 0 has no majority");
-      }
+      requireQuorum();
       response.onNext(result.get());
       response.onCompleted();
     } catch (Rejection e) {
@@ -192,8 +190,15 @@ public final class MemoryBroker implements AutoCloseable {
     }
   }
 
+  private void requireQuorum() {
+    if (rejections.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+      throw new Rejection(Status.Code.UNAVAILABLE, "NO_QUORUM", "shard 0 has no majority");
+    }
+  }
+
   private PublishResult result(PublishRequest request) {
     try {
+      requireQuorum();
       return PublishResult.newBuilder().setId(store.publish(request)).build();
     } catch (Rejection e) {
       return PublishResult.newBuilder().setError(e.status()).build();

@@ -31,7 +31,6 @@ import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.IncIdxResponse;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PullRequest;
 
 /**
@@ -81,25 +80,30 @@ public final class BrokerClient implements AutoCloseable {
   private final UnaryOperator<PublishRequest> inject;
   private final Set<Publisher> publishers;
   private final Set<Worker> workers;
-  private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
+  private final Publisher ownPublisher;
   private final Callbacks callbacks = new Callbacks();
 
   // The client thread. It starts retries, owns the publisher streams and runs the worker timers.
   private final ScheduledExecutorService thread;
 
-  private BrokerClient(
-      Nodes nodes,
-      Timeouts times,
-      UnaryOperator<PublishRequest> inject,
-      Set<Publisher> publishers,
-      Set<Worker> workers,
-      ScheduledExecutorService thread) {
+  private BrokerClient(Nodes nodes, Timeouts times, UnaryOperator<PublishRequest> inject) {
     this.nodes = nodes;
     this.times = times;
     this.inject = inject;
-    this.publishers = publishers;
-    this.workers = workers;
-    this.thread = thread;
+    this.publishers = ConcurrentHashMap.newKeySet();
+    this.workers = ConcurrentHashMap.newKeySet();
+    this.thread = Executors.newSingleThreadScheduledExecutor(new Daemons("client"));
+    this.ownPublisher = publisher();
+  }
+
+  private BrokerClient(BrokerClient shared, Timeouts times) {
+    this.nodes = shared.nodes;
+    this.times = times;
+    this.inject = shared.inject;
+    this.publishers = shared.publishers;
+    this.workers = shared.workers;
+    this.thread = shared.thread;
+    this.ownPublisher = shared.ownPublisher;
   }
 
   /**
@@ -121,8 +125,7 @@ public final class BrokerClient implements AutoCloseable {
    * closes both.
    */
   public BrokerClient withRetryFor(Duration retryFor) {
-    return new BrokerClient(
-        nodes, times.withRetryFor(retryFor), inject, publishers, workers, thread);
+    return new BrokerClient(this, times.withRetryFor(retryFor));
   }
 
   /**
@@ -130,8 +133,7 @@ public final class BrokerClient implements AutoCloseable {
    * client closes both.
    */
   public BrokerClient withAttemptTimeout(Duration attemptTimeout) {
-    return new BrokerClient(
-        nodes, times.withAttemptTimeout(attemptTimeout), inject, publishers, workers, thread);
+    return new BrokerClient(this, times.withAttemptTimeout(attemptTimeout));
   }
 
   /**
@@ -151,8 +153,9 @@ public final class BrokerClient implements AutoCloseable {
 
   /**
    * Publishes a message exactly once, even if the request is retried. An idempotency key is
-   * generated if the message has none. To publish many messages, use a {@link #publisher}, which is
-   * faster and preserves their order.
+   * generated if the message has none. A subject's messages are stored in call order, even if the
+   * caller does not wait for the futures. Blocks while too many messages are pending; see {@link
+   * Publisher#publish(PublishRequest)}.
    *
    * @return a future for the message ID. If the request's {@code expected_last_id} is not the
    *     subject's highest ID, the future fails with {@code UNEXPECTED_LAST_ID}, and {@link
@@ -160,18 +163,10 @@ public final class BrokerClient implements AutoCloseable {
    * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) {
-    PublishRequest keyed = keys.keyed(Texts.checked(inject.apply(message)));
-    return UnaryCall.map(
-        call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, RetryPolicy.ALWAYS),
-        this::published);
+    return ownPublisher.publish(message, times);
   }
 
-  private long published(PublishResponse response) {
-    nodes.follow(response.getLeader());
-    return response.getId();
-  }
-
-  /** Returns a streaming publisher. The caller must close it. */
+  /** Returns a publisher with its own stream. The caller must close it. */
   public Publisher publisher() {
     Publisher publisher =
         new Publisher(nodes, thread, times, callbacks, inject, publishers::remove);
@@ -307,14 +302,10 @@ public final class BrokerClient implements AutoCloseable {
    */
   public <Q, A> CompletableFuture<A> call(
       MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
-    return call(nodes::current, method, request, retryPolicy);
-  }
 
-  private <Q, A> CompletableFuture<A> call(
-      Supplier<String> node, MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
     CompletableFuture<A> reply = new CompletableFuture<>();
     Failover search = new Failover(nodes, times.extendedBy(Pull.waitOf(request)));
-    new UnaryCall<>(nodes, node, thread, method, request, retryPolicy, search, reply).attempt();
+    new UnaryCall<>(nodes, thread, method, request, retryPolicy, search, reply).attempt();
     return callbacks.handOver(reply);
   }
 
@@ -331,20 +322,24 @@ public final class BrokerClient implements AutoCloseable {
   }
 
   /**
-   * Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers
-   * first, so that their in-flight messages can complete. Must not be called from a handler,
-   * because that would deadlock.
+   * Drains all workers, waits for the results of {@link #publish} up to the timeout, and then
+   * cancels all calls. Close each {@link #publisher} first, so that its messages can complete. Must
+   * not be called from a handler, because that would deadlock.
    *
-   * @throws BrokerClientException if an open publisher has unread failures; see {@link
-   *     Publisher#flush}
+   * @throws BrokerClientException if this client or an open publisher has unread failures; see
+   *     {@link Publisher#flush}
    */
   @Override
   public void close() {
     workers.forEach(Worker::drain);
     workers.forEach(Worker::stop);
-    publishers.forEach(Publisher::abort);
-    nodes.close();
-    thread.shutdown();
+    try {
+      ownPublisher.close();
+    } finally {
+      publishers.forEach(Publisher::abort);
+      nodes.close();
+      thread.shutdown();
+    }
     publishers.forEach(Publisher::reportFailures);
   }
 
@@ -466,10 +461,7 @@ public final class BrokerClient implements AutoCloseable {
       return new BrokerClient(
           new Nodes(addresses, this::connect, observer),
           new Timeouts(timeout, retryTime, attemptTimeout),
-          inject,
-          ConcurrentHashMap.newKeySet(),
-          ConcurrentHashMap.newKeySet(),
-          Executors.newSingleThreadScheduledExecutor(new Daemons("client")));
+          inject);
     }
 
     private ManagedChannel connect(String address) {

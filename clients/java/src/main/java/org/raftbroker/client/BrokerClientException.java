@@ -102,6 +102,10 @@ public final class BrokerClientException extends RuntimeException {
     return new BrokerClientException(message, Code.DEADLINE_EXCEEDED, node, message, null, null);
   }
 
+  static BrokerClientException cancelled(String description, String node) {
+    return of(Status.CANCELLED.withDescription(description).asRuntimeException(), node);
+  }
+
   /** Returns the gRPC status code. */
   public Code code() {
     return code;

@@ -5,9 +5,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a call attempt, a frame received on a stream, or a stream failure. A rejected
- * settlement is reported as a failed {@code Settle}.
+ * settlement is reported as a failed {@code Settle}, and a frame with rejected messages also as a
+ * failed {@code PublishStream}.
  *
- * @param method the RPC name, such as {@code Publish}
+ * @param method the RPC name, such as {@code Fetch}
  * @param node the address that was called
  * @param count the number of responses or messages received
  * @param duration the duration of the attempt; zero for streams

@@ -2,7 +2,6 @@ package org.raftbroker.client;
 
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
-import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -111,8 +110,7 @@ final class Nodes implements AutoCloseable {
   /** Returns the channel to a node. Fails with {@code CANCELLED} if the client is closed. */
   synchronized ManagedChannel channel(String node) {
     if (closed) {
-      throw BrokerClientException.of(
-          Status.CANCELLED.withDescription("the client is closed").asRuntimeException(), node);
+      throw BrokerClientException.cancelled("the client is closed", node);
     }
     return connections.computeIfAbsent(node, connect).channel();
   }

@@ -1,39 +1,41 @@
 package org.raftbroker.client;
 
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * A message that is awaiting its response.
- *
- * @param sequence the position in the order of the publish calls
- * @param retryUntilNanos the deadline for retries once all nodes have failed
- * @param deadlineNanos the deadline for a response
- */
-record PendingPublish(
-    PublishRequest request,
-    long sequence,
-    long retryUntilNanos,
-    long deadlineNanos,
-    CompletableFuture<Long> id) {
-  PendingPublish(PublishRequest request, long sequence, long nowNanos, Timeouts times) {
-    this(
-        request,
-        sequence,
-        nowNanos + times.retryFor().toNanos(),
-        nowNanos + times.timeout().toNanos(),
-        new CompletableFuture<>());
+/** A message that is awaiting its result. */
+final class PendingPublish {
+  final PublishRequest request;
+  final long callOrder;
+  final Timeouts times;
+  final CompletableFuture<Long> id = new CompletableFuture<>();
+  private final long startNanos;
+
+  // Confined to the client thread.
+  @Nullable BrokerClientException lastRejection;
+  int rejections;
+
+  PendingPublish(PublishRequest request, long callOrder, long startNanos, Timeouts times) {
+    this.request = request;
+    this.callOrder = callOrder;
+    this.startNanos = startNanos;
+    this.times = times;
   }
 
-  int bodyBytes() {
-    return request.getBody().size();
+  String subject() {
+    return request.getSubject();
   }
 
-  boolean late(long nowNanos) {
-    return nowNanos - deadlineNanos >= 0;
+  int bytes() {
+    return request.getSerializedSize();
   }
 
-  boolean isPastDeadline(long nowNanos) {
-    return late(nowNanos) || nowNanos - retryUntilNanos >= 0;
+  boolean isLateAt(long nanos) {
+    return nanos - startNanos >= times.timeout().toNanos();
+  }
+
+  boolean canRetryAt(long nanos) {
+    return !isLateAt(nanos) && nanos - startNanos < times.retryFor().toNanos();
   }
 }

@@ -1,22 +1,19 @@
 package org.raftbroker.client;
 
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.stub.StreamObserver;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Comparator;
-import java.util.Deque;
+import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishResult;
@@ -24,50 +21,54 @@ import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 
 /**
- * Sends messages and receives their responses over a series of PublishStream calls. When a call
+ * Sends messages and receives their results over a series of PublishStream calls. When a call
  * fails, the next call resends all in-flight messages in order; their idempotency keys prevent
- * duplicates. {@link Publisher} limits the number of in-flight messages.
- *
- * <p>After a temporary rejection, the node rejects the subject's later messages too, and ends the
- * call when the retry delay has passed. The next call sends them in their original order.
+ * duplicates. An idle stream has no call and no timer.
  *
  * <p>All methods that are not marked as thread-safe run on the client thread, to which all state is
  * confined. gRPC callbacks hand off to that thread.
  */
 final class PublishStream {
   private static final String METHOD = "PublishStream";
-  private static final int MAX_FRAME_MESSAGES = 256;
-  private static final int MAX_FRAME_BYTES = 512 * 1024;
-  private static final Duration TICK = Duration.ofMillis(500);
+  private static final Metadata.Key<String> RESULTS =
+      Metadata.Key.of("publish-results", Metadata.ASCII_STRING_MARSHALLER);
+
+  /** The precision of deadlines and retry delays. */
+  private static final Duration TICK = Duration.ofMillis(25);
+
+  private static final Duration DEFAULT_RETRY_DELAY = Duration.ofMillis(100);
+
+  /** How long a call stays open without results, if it is idle or the leader is another node. */
+  private static final Duration LINGER = Duration.ofSeconds(2);
+
+  /** Limits how often an unavailable shard moves the other shards' messages to another node. */
+  private static final Duration SWITCH_INTERVAL = Duration.ofSeconds(2);
+
+  /** A node's minimum share of the timeout. An overloaded node responds once per second. */
+  private static final Duration SHORTEST_SHARE = Duration.ofMillis(1500);
 
   private final Nodes nodes;
   private final ScheduledExecutorService thread;
-  private final Duration attemptTimeout;
-  private final ScheduledFuture<?> ticks;
 
   // Messages queued by send() that the client's thread has not picked up yet.
   private final Queue<PendingPublish> taken = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean drainDue = new AtomicBoolean();
 
-  // In-flight messages, in the order sent on the current call. Responses arrive in the same order.
-  private final Deque<PendingPublish> inFlight = new ArrayDeque<>();
-  // Temporarily rejected messages that are waiting for their retry.
-  private final List<PendingPublish> rejected = new ArrayList<>();
+  private final PublishQueue queue = new PublishQueue();
   private final RetryRounds rounds;
+  private Timeouts latestTimes;
   private volatile boolean stopsOnTimeout;
   private @Nullable BrokerClientException stopReason;
   private @Nullable Attempt attempt;
-  private boolean pausing;
-  private long lastProgressNanos;
+  private boolean tickDue;
+  private long nextOpenNanos = System.nanoTime();
+  private long nextSwitchNanos = System.nanoTime();
 
-  PublishStream(Nodes nodes, ScheduledExecutorService thread, Duration attemptTimeout) {
+  PublishStream(Nodes nodes, ScheduledExecutorService thread, Timeouts times) {
     this.nodes = nodes;
     this.thread = thread;
     this.rounds = new RetryRounds(nodes);
-    this.attemptTimeout = attemptTimeout;
-    this.ticks =
-        thread.scheduleWithFixedDelay(
-            () -> guarded(this::tick), TICK.toMillis(), TICK.toMillis(), TimeUnit.MILLISECONDS);
+    this.latestTimes = times;
   }
 
   /** Queues a message for sending. Thread-safe. */
@@ -83,239 +84,189 @@ final class PublishStream {
     stopsOnTimeout = true;
   }
 
-  /** Closes the call and fails all in-flight messages. Thread-safe. */
+  /** Closes the call and fails all pending messages. Thread-safe. */
   void close() {
-    ticks.cancel(false);
-    run(
-        () -> {
-          drainTaken();
-          if (attempt != null) {
-            attempt.end();
-            attempt = null;
-          }
-          failAll(closed(null));
-        });
+    run(() -> failAll(closed()));
   }
 
   private void drain() {
     drainDue.set(false); // clear first, so that a new message schedules another drain
-    if (inFlight.isEmpty()) {
-      lastProgressNanos = System.nanoTime(); // idle time does not count toward the timeout
-    }
-    List<PendingPublish> fresh = drainTaken();
-    if (attempt == null) {
-      open();
-    } else {
-      attempt.send(fresh);
-    }
-  }
-
-  private List<PendingPublish> drainTaken() {
-    List<PendingPublish> fresh = new ArrayList<>();
+    long now = System.nanoTime();
     for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
-      fresh.add(next);
+      latestTimes = next.times;
+      failIfLate(next, now);
+      queue.add(next);
     }
-    inFlight.addAll(fresh);
-    return fresh;
   }
 
-  private void open() {
-    // The node keeps one call's messages in order, so only a new call could overtake a timeout.
-    if (stopReason != null) {
-      failAll(stopReason);
+  /** Sends what the transport accepts. Runs after every event. */
+  private void advance() {
+    BrokerClientException stopped = stopReason;
+    if (stopped != null) {
+      queue.unsent().forEach(message -> message.id.completeExceptionally(stopped));
     }
-    if (pausing) {
-      return;
+    if (attempt == null && queue.hasFrame() && System.nanoTime() - nextOpenNanos >= 0) {
+      attempt = new Attempt(nodes.toPublishAt());
     }
-    List<PendingPublish> unfinished =
-        Stream.concat(rejected.stream(), inFlight.stream())
-            .filter(message -> !message.id().isDone()) // it may have timed out in the meantime
-            .sorted(Comparator.comparingLong(PendingPublish::sequence))
-            .toList();
-    rejected.clear();
-    inFlight.clear();
-    inFlight.addAll(unfinished);
-    if (inFlight.isEmpty()) {
-      return;
+    if (attempt != null) {
+      attempt.write();
     }
-    lastProgressNanos = System.nanoTime();
-    String node = nodes.toPublishAt();
-    try {
-      attempt = new Attempt(node);
-    } catch (BrokerClientException e) {
-      failAll(closed(e));
-      return;
+    if (!tickDue && (attempt != null || !queue.isEmpty())) {
+      tickDue = true;
+      var unused = thread.schedule(() -> guarded(this::tick), TICK.toNanos(), TimeUnit.NANOSECONDS);
     }
-    attempt.send(inFlight);
   }
 
   private void onResults(Attempt from, PublishStreamResponse response) {
-    if (from != attempt) {
-      return; // the response belongs to an abandoned call
-    }
-    lastProgressNanos = System.nanoTime();
+    long now = System.nanoTime();
+    from.silentSinceNanos = now;
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
-    Deque<PendingPublish> elsewhere = new ArrayDeque<>();
-    BrokerClientException outage = null;
+    BrokerClientException rejection = null;
+    boolean switches = false;
     for (PublishResult result : response.getResultsList()) {
-      PendingPublish message = inFlight.remove();
+      from.lastResultNanos = now;
+      PendingPublish message = queue.takeInFlight(result.getSequence());
       if (!result.hasError()) {
         rounds.reset();
-        message.id().complete(result.getId());
-        continue;
-      }
-      BrokerClientException rejection = BrokerClientException.of(result.getError(), from.node);
-      if (rejection.isOutage()) {
-        outage = rejection;
-        elsewhere.push(message);
-      } else if (rejection.isSafeToRetry()) {
-        retryIfTimeRemains(message, rejection);
+        message.id.complete(result.getId());
       } else {
-        message.id().completeExceptionally(rejection);
+        rejection = BrokerClientException.of(result.getError(), from.node);
+        switches |= reject(message, rejection, now);
       }
     }
-    if (outage != null) {
-      // Requeue the rejected messages in their original order, because another node may accept
-      // them.
-      elsewhere.forEach(inFlight::addFirst);
-      from.cancel("this node cannot publish at the moment");
-      onBroken(from, outage);
-    } else if (!response.getLeader().equals(from.node) && nodes.follow(response.getLeader())) {
-      // To preserve ordering, switch to the leader only after this call has received all its
-      // responses.
-      from.end();
+    if (rejection != null) {
+      nodes.report(ClientEvent.broken(METHOD, rejection));
     }
-  }
-
-  private void retryIfTimeRemains(PendingPublish message, BrokerClientException rejection) {
-    Duration wait = rejection.retryAfter().orElse(Duration.ZERO);
-    if (message.isPastDeadline(System.nanoTime() + wait.toNanos())) {
-      timeOut(message, rejection);
+    if (switches) {
+      nextSwitchNanos = now + SWITCH_INTERVAL.toNanos();
+      nodes.failed(from.node);
+      endAttempt();
+      queue.resume(now);
       return;
     }
-    rejected.add(message);
-    if (rejected.size() == 1) {
-      later(this::resendRejected, wait);
+    from.isLeaving |= !response.getLeader().equals(from.node) && nodes.follow(response.getLeader());
+    if (from.isLeaving && !queue.hasInFlight()) {
+      endAttempt();
     }
   }
 
-  /** Retries without waiting for the next call, because nodes before 1.2 do not end the call. */
-  private void resendRejected() {
-    taken.addAll(rejected);
-    rejected.clear();
-    drain();
-  }
-
-  private void timeOut(PendingPublish message, BrokerClientException why) {
-    if (message.id().completeExceptionally(why) && stopsOnTimeout && stopReason == null) {
-      stopReason = why;
+  /** Fails a message or schedules its retry. Returns whether to switch to the next node. */
+  private boolean reject(PendingPublish message, BrokerClientException why, long now) {
+    message.lastRejection = why;
+    message.rejections++;
+    long retryNanos = now + why.retryAfter().orElse(DEFAULT_RETRY_DELAY).toNanos();
+    boolean canWait = message.canRetryAt(retryNanos);
+    // A message that has no time for a delay still tries each node once.
+    boolean hasUntriedNode = why.isOutage() && message.rejections < nodes.count();
+    if (!why.isOutage() && !why.wantsPause()) {
+      message.id.completeExceptionally(why);
+    } else if (!canWait && !hasUntriedNode) {
+      timeOut(message, why);
     }
-  }
-
-  private void onCompleted(Attempt completed) {
-    if (completed == attempt && completed.ended) {
-      attempt = null;
-      open();
-    } else {
-      onBroken(
-          completed,
-          BrokerClientException.of(
-              Status.UNAVAILABLE.withDescription("the node ended the stream").asRuntimeException(),
-              completed.node));
+    boolean isRetried = !message.id.isDone();
+    boolean switches = why.isOutage() && (now - nextSwitchNanos >= 0 || (isRetried && !canWait));
+    if (why.isOutage() || why.code() == Status.Code.RESOURCE_EXHAUSTED) {
+      queue.pause(message, isRetried && !switches ? retryNanos : now);
     }
+    return switches;
   }
 
-  private void onBroken(Attempt broken, BrokerClientException why) {
-    if (broken != attempt) {
+  private void onBroken(BrokerClientException why) {
+    boolean isHandled = !isWaiting() || queue.rejectFrame(why);
+    endAttempt();
+    if (isHandled) {
       return;
     }
-    attempt = null;
     nodes.report(ClientEvent.broken(METHOD, why));
     if (!why.isOutage() && !why.isSafeToRetry()) {
       failAll(why);
       return;
     }
     Duration wait = rounds.next(why);
+    long retryNanos = System.nanoTime() + wait.toNanos();
     if (!wait.isZero()) {
-      failTimedOut(why, System.nanoTime() + wait.toNanos());
+      queue
+          .all()
+          .filter(message -> !message.canRetryAt(retryNanos) || rounds.shouldFailFast())
+          .forEach(message -> timeOut(message, why));
     }
-    pausing = true;
-    later(this::resume, wait);
-  }
-
-  private void resume() {
-    pausing = false;
-    open();
-  }
-
-  /**
-   * Fails the messages whose retry deadline is before the next attempt. Called after all nodes have
-   * failed.
-   */
-  private void failTimedOut(BrokerClientException why, long nextNanos) {
-    for (PendingPublish message : inFlight) {
-      if (message.isPastDeadline(nextNanos) || rounds.shouldFailFast()) {
-        timeOut(message, why);
-      }
+    if (queue.hasFrame()) {
+      nextOpenNanos = retryNanos;
     }
-  }
-
-  private void failAll(RuntimeException why) {
-    Stream.concat(rejected.stream(), inFlight.stream())
-        .forEach(message -> message.id().completeExceptionally(why));
-    rejected.clear();
-    inFlight.clear();
   }
 
   private void tick() {
+    tickDue = false;
     long now = System.nanoTime();
-    String node = attempt == null ? nodes.toPublishAt() : attempt.node;
-    for (PendingPublish message : inFlight) {
-      if (message.late(now)) {
-        // Fail the future but leave the message in the queue, because its response may still
-        // arrive.
-        timeOut(
-            message,
-            BrokerClientException.timeout(
-                node
-                    + ": publish to "
-                    + message.request().getSubject()
-                    + " timed out; the message may have been published",
-                node));
-      }
+    queue.all().forEach(message -> failIfLate(message, now));
+    queue.prune();
+    queue.resume(now);
+    Attempt current = attempt;
+    if (current == null) {
+      return;
     }
-    Attempt silent = attempt;
-    if (silent != null
-        && !inFlight.isEmpty()
-        && now - lastProgressNanos
-            > rounds.allowance(attemptTimeout, silent.largestFrameBytes).toNanos()) {
-      silent.cancel("request timed out");
+    if (!isWaiting()) {
+      current.silentSinceNanos = now;
+    }
+    if (now - current.silentSinceNanos > current.allowedSilence().toNanos()) {
       onBroken(
-          silent,
-          BrokerClientException.timeout("request to " + silent.node + " timed out", silent.node));
+          BrokerClientException.timeout("request to " + current.node + " timed out", current.node));
+    } else if ((current.isLeaving || !isWaiting())
+        && now - current.lastResultNanos > LINGER.toNanos()) {
+      endAttempt();
     }
   }
 
-  /** Runs a task on the client's thread. */
+  /** Returns whether the node owes a response, even if the messages have timed out meanwhile. */
+  private boolean isWaiting() {
+    return queue.hasInFlight() || queue.hasFrame() || (attempt != null && !attempt.isConnected);
+  }
+
+  private void failIfLate(PendingPublish message, long now) {
+    if (message.isLateAt(now) && !message.id.isDone()) {
+      String node = attempt == null ? nodes.toPublishAt() : attempt.node;
+      String text = "%s: publish to %s timed out; the message may have been published";
+      timeOut(
+          message, BrokerClientException.timeout(text.formatted(node, message.subject()), node));
+    }
+  }
+
+  private void timeOut(PendingPublish message, BrokerClientException last) {
+    // Prefer a node's explanation, unless it denies that an unanswered retry had an effect.
+    BrokerClientException rejection = Objects.requireNonNullElse(message.lastRejection, last);
+    BrokerClientException why = last.reason().isEmpty() && rejection.isOutage() ? rejection : last;
+    if (message.id.completeExceptionally(why) && stopsOnTimeout && stopReason == null) {
+      stopReason = why;
+    }
+  }
+
+  private void endAttempt() {
+    Attempt ended = attempt;
+    attempt = null;
+    if (ended != null && !queue.hasInFlight() && ended.call.isReady()) {
+      ended.call.halfClose();
+    } else if (ended != null) {
+      ended.call.cancel("the client is no longer waiting for this node", null);
+    }
+    queue.rewind();
+  }
+
+  private void failAll(RuntimeException why) {
+    queue.all().forEach(message -> message.id.completeExceptionally(why));
+    endAttempt();
+  }
+
+  /** Runs a task on the client's thread. Thread-safe. */
   private void run(Runnable task) {
     try {
       thread.execute(() -> guarded(task));
     } catch (RejectedExecutionException e) {
       // Fail the messages that were queued after the client closed. The client thread has already
       // failed the earlier messages.
-      BrokerClientException closed = closed(e);
+      drainDue.set(false);
       for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
-        next.id().completeExceptionally(closed);
+        next.id.completeExceptionally(closed());
       }
-    }
-  }
-
-  /** Runs a task after a delay. Only called on the client's thread, which may be shutting down. */
-  private void later(Runnable task, Duration pause) {
-    try {
-      var unused = thread.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      failAll(closed(e));
     }
   }
 
@@ -323,86 +274,85 @@ final class PublishStream {
   private void guarded(Runnable task) {
     try {
       task.run();
+      advance();
     } catch (RuntimeException e) {
-      attempt = null;
-      failAll(e);
+      failAll(thread.isShutdown() ? closed() : e);
     }
   }
 
-  private BrokerClientException closed(@Nullable Throwable cause) {
-    return BrokerClientException.of(
-        Status.CANCELLED
-            .withDescription(
-                "closed before a response arrived; the message may have been published")
-            .withCause(cause)
-            .asRuntimeException(),
+  private BrokerClientException closed() {
+    return BrokerClientException.cancelled(
+        "closed before a response arrived; the message may have been published",
         nodes.toPublishAt());
   }
 
   /** A single PublishStream call to one node. */
-  private final class Attempt implements StreamObserver<PublishStreamResponse> {
+  private final class Attempt extends ClientCall.Listener<PublishStreamResponse> {
     private final String node;
-    private final StreamObserver<PublishStreamRequest> requests;
+    private final ClientCall<PublishStreamRequest, PublishStreamResponse> call;
+    private long silentSinceNanos;
+    private long lastResultNanos;
     private int largestFrameBytes;
-    private boolean ended;
+    private boolean isConnected;
+    // Whether the call only awaits its results, after which the stream moves to the leader.
+    private boolean isLeaving;
 
     Attempt(String node) {
       this.node = node;
-      this.requests = BrokerGrpc.newStub(nodes.channel(node)).publishStream(this);
+      this.call =
+          nodes.channel(node).newCall(BrokerGrpc.getPublishStreamMethod(), CallOptions.DEFAULT);
+      Metadata headers = new Metadata();
+      headers.put(RESULTS, "unordered");
+      call.start(this, headers);
+      call.request(1);
+      silentSinceNanos = System.nanoTime();
+      lastResultNanos = silentSinceNanos;
     }
 
-    /** Sends the messages. If this call has ended, the next call sends them instead. */
-    void send(Collection<PendingPublish> messages) {
-      if (ended) {
-        return;
+    void write() {
+      if (!queue.hasInFlight()) {
+        largestFrameBytes = 0;
       }
-      PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
-      int bytes = 0;
-      for (PendingPublish message : messages) {
-        if (frame.getMessagesCount() == MAX_FRAME_MESSAGES
-            || (frame.getMessagesCount() > 0 && bytes + message.bodyBytes() > MAX_FRAME_BYTES)) {
-          write(frame.build());
-          frame.clear();
-          bytes = 0;
-        }
-        frame.addMessages(message.request());
-        bytes += message.bodyBytes();
-      }
-      if (frame.getMessagesCount() > 0) {
-        write(frame.build());
+      PublishStreamRequest frame;
+      while (!isLeaving && call.isReady() && (frame = queue.takeFrame()) != null) {
+        largestFrameBytes = Math.max(largestFrameBytes, frame.getSerializedSize());
+        call.sendMessage(frame);
       }
     }
 
-    private void write(PublishStreamRequest frame) {
-      largestFrameBytes = Math.max(largestFrameBytes, frame.getSerializedSize());
-      requests.onNext(frame);
-    }
-
-    /** Half-closes the call. The node still responds to the messages that it has received. */
-    void end() {
-      if (!ended) {
-        ended = true;
-        requests.onCompleted();
-      }
-    }
-
-    void cancel(String why) {
-      requests.onError(Status.CANCELLED.withDescription(why).asRuntimeException());
+    Duration allowedSilence() {
+      Duration share =
+          Collections.max(List.of(latestTimes.timeout().dividedBy(nodes.count()), SHORTEST_SHARE));
+      return rounds.allowance(
+          Collections.min(List.of(share, latestTimes.attemptTimeout())), largestFrameBytes);
     }
 
     @Override
-    public void onNext(PublishStreamResponse response) {
-      run(() -> onResults(this, response));
+    public void onReady() {
+      runIfCurrent(() -> isConnected = true);
     }
 
     @Override
-    public void onError(Throwable cause) {
-      run(() -> onBroken(this, BrokerClientException.of(cause, node)));
+    public void onMessage(PublishStreamResponse response) {
+      call.request(1);
+      runIfCurrent(() -> onResults(this, response));
     }
 
     @Override
-    public void onCompleted() {
-      run(() -> PublishStream.this.onCompleted(this));
+    public void onClose(Status status, Metadata trailers) {
+      Status why =
+          status.isOk() ? Status.UNAVAILABLE.withDescription("the node ended the stream") : status;
+      runIfCurrent(
+          () -> onBroken(BrokerClientException.of(why.asRuntimeException(trailers), node)));
+    }
+
+    private void runIfCurrent(Runnable task) {
+      run(
+          () -> {
+            if (attempt == this) {
+              task.run();
+            }
+          });
     }
   }
 }

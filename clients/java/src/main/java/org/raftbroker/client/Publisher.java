@@ -2,8 +2,10 @@ package org.raftbroker.client;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
@@ -13,8 +15,9 @@ import java.util.function.UnaryOperator;
 import org.raftbroker.proto.PublishRequest;
 
 /**
- * A streaming publisher, which is the fastest way to publish. Messages published while a frame is
- * being sent are batched into the next frame, so batching adds no delay.
+ * A streaming publisher, like the one behind {@link BrokerClient#publish}, that can be flushed and
+ * closed separately. Messages published while a frame is being sent are batched into the next
+ * frame, so batching adds no delay.
  *
  * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight
  * messages are resent to the next node in order, and are still published exactly once. Within a
@@ -25,8 +28,13 @@ import org.raftbroker.proto.PublishRequest;
  * <p>Thread-safe.
  */
 public final class Publisher implements AutoCloseable {
-  private static final int MAX_IN_FLIGHT = 10_000;
-  private static final long MAX_IN_FLIGHT_BYTES = 16L * 1024 * 1024;
+  private static final long WINDOW_BYTES = 32L * 1024 * 1024;
+
+  /** The minimum charge per message, which limits the window to 20,000 messages. */
+  private static final long MIN_MESSAGE_BYTES = WINDOW_BYTES / 20_000;
+
+  /** The number of publishes after which completed futures are released. */
+  private static final int PRUNE_INTERVAL = 1024;
 
   private final PublishStream stream;
   private final Timeouts times;
@@ -36,12 +44,11 @@ public final class Publisher implements AutoCloseable {
   private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
   private final UnreadFailures failures = new UnreadFailures();
 
-  // The futures returned to callers, starting with the oldest future that may still be incomplete.
-  // Guarded by this.
-  private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
-  private long sequence;
-  private int inFlight;
-  private long inFlightBytes;
+  // The futures returned to callers that may still be incomplete. Guarded by this.
+  private final List<CompletableFuture<Long>> ids = new ArrayList<>();
+  private final Map<String, Long> bytesBySubject = new HashMap<>();
+  private long pendingBytes;
+  private long calls;
   private boolean closed;
 
   Publisher(
@@ -51,7 +58,7 @@ public final class Publisher implements AutoCloseable {
       Callbacks callbacks,
       UnaryOperator<PublishRequest> inject,
       Consumer<Publisher> onClose) {
-    this.stream = new PublishStream(nodes, thread, times.attemptTimeout());
+    this.stream = new PublishStream(nodes, thread, times);
     this.times = times;
     this.callbacks = callbacks;
     this.inject = inject;
@@ -77,7 +84,8 @@ public final class Publisher implements AutoCloseable {
   }
 
   /**
-   * Publishes a message. Blocks while 10,000 messages or 16 MiB are in flight.
+   * Publishes a message. Blocks, up to the timeout, while 20,000 messages or 32 MiB are pending.
+   * One subject can use half of the space that the other subjects leave.
    *
    * @return a future for the message ID. It fails with {@link BrokerClientException} if a node
    *     rejects the message or no node responds in time. If there was no response, the message may
@@ -85,31 +93,56 @@ public final class Publisher implements AutoCloseable {
    * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
+    return enqueue(Texts.checked(inject.apply(message)), System.nanoTime(), times);
+  }
+
+  /** Implements {@link BrokerClient#publish}, whose future also reports interrupts and closing. */
+  CompletableFuture<Long> publish(PublishRequest message, Timeouts within) {
     PublishRequest request = Texts.checked(inject.apply(message));
-    synchronized (this) {
-      long bytes = message.getBody().size();
-      while (!closed
-          && inFlight > 0
-          && (inFlight >= MAX_IN_FLIGHT || inFlightBytes + bytes > MAX_IN_FLIGHT_BYTES)) {
-        wait();
-      }
-      if (closed) {
-        throw new IllegalStateException("the publisher is closed");
-      }
-      PendingPublish pending =
-          new PendingPublish(keys.keyed(request), sequence++, System.nanoTime(), times);
-      inFlight++;
-      inFlightBytes += bytes;
-      var unused = pending.id().whenComplete((id, failure) -> responded(pending));
-      CompletableFuture<Long> id = callbacks.handOver(pending.id(), failures.new Receipt());
-      while (!ids.isEmpty() && ids.peek().isDone()) {
-        ids.remove();
-      }
-      ids.add(id);
-      // Send while holding the lock, so that messages are sent in call order.
-      stream.send(pending);
-      return id;
+    try {
+      return enqueue(request, System.nanoTime(), within);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return notSent(request, "the thread was interrupted");
+    } catch (IllegalStateException e) {
+      return notSent(request, "the client is closed");
     }
+  }
+
+  private CompletableFuture<Long> notSent(PublishRequest request, String why) {
+    CompletableFuture<Long> id = failures.new Receipt();
+    id.completeExceptionally(
+        BrokerClientException.withPrefix(
+            "not published to " + request.getSubject(), BrokerClientException.cancelled(why, "")));
+    return id;
+  }
+
+  private synchronized CompletableFuture<Long> enqueue(
+      PublishRequest request, long startNanos, Timeouts within) throws InterruptedException {
+    String subject = request.getSubject();
+    // A subject's own messages count twice, so that a stalled subject leaves room for the others.
+    while (!closed && pendingBytes + bytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {
+      long leftNanos = within.timeout().toNanos() - (System.nanoTime() - startNanos);
+      if (leftNanos <= 0) {
+        break; // the stream fails a late message without sending it
+      }
+      TimeUnit.NANOSECONDS.timedWait(this, leftNanos);
+    }
+    if (closed) {
+      throw new IllegalStateException("the publisher is closed");
+    }
+    PendingPublish pending = new PendingPublish(keys.keyed(request), calls++, startNanos, within);
+    long bytes = Math.max(pending.bytes(), MIN_MESSAGE_BYTES);
+    charge(subject, bytes);
+    var unused = pending.id.whenComplete((id, failure) -> charge(subject, -bytes));
+    CompletableFuture<Long> id = callbacks.handOver(pending.id, failures.new Receipt());
+    if (calls % PRUNE_INTERVAL == 0) {
+      ids.removeIf(CompletableFuture::isDone);
+    }
+    ids.add(id);
+    // Send while holding the lock, so that messages are sent in call order.
+    stream.send(pending);
+    return id;
   }
 
   /**
@@ -127,6 +160,7 @@ public final class Publisher implements AutoCloseable {
   private void awaitResponses(long nanos) throws InterruptedException {
     CompletableFuture<?>[] open;
     synchronized (this) {
+      ids.removeIf(CompletableFuture::isDone);
       open = ids.toArray(CompletableFuture<?>[]::new);
     }
     CountDownLatch responded = new CountDownLatch(1);
@@ -179,9 +213,9 @@ public final class Publisher implements AutoCloseable {
     notifyAll();
   }
 
-  private synchronized void responded(PendingPublish pending) {
-    inFlight--;
-    inFlightBytes -= pending.bodyBytes();
+  private synchronized void charge(String subject, long bytes) {
+    pendingBytes += bytes;
+    bytesBySubject.merge(subject, bytes, (old, added) -> old + added == 0 ? null : old + added);
     notifyAll();
   }
 }

@@ -1,7 +1,6 @@
 package org.raftbroker.client;
 
 import com.google.protobuf.ByteString;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -192,7 +191,6 @@ public final class Subscription implements AutoCloseable {
   }
 
   private BrokerClientException closed() {
-    return BrokerClientException.of(
-        Status.CANCELLED.withDescription("the subscription is closed").asRuntimeException(), node);
+    return BrokerClientException.cancelled("the subscription is closed", node);
   }
 }

@@ -12,7 +12,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  */
 record UnaryCall<Q, A>(
     Nodes nodes,
-    Supplier<String> node,
     ScheduledExecutorService timer,
     MethodDescriptor<Q, A> method,
     Q request,
@@ -35,12 +33,14 @@ record UnaryCall<Q, A>(
     return result;
   }
 
-  /** Sends the request to {@code node}; {@code response} completes now or after later attempts. */
+  /**
+   * Sends the request to the current node; {@code response} completes now or after later attempts.
+   */
   void attempt() {
     if (response.isDone()) {
       return; // the caller cancelled the call
     }
-    String to = node.get();
+    String to = nodes.current();
     // Give a non-idempotent request the entire remaining timeout. It cannot fail over, because an
     // unresponsive node may already have received it.
     int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;

@@ -66,7 +66,7 @@ class CallbacksTest {
             BrokerClient.builder(node.address())
                 .observe(
                     event -> {
-                      if (event.method().equals("Publish")) {
+                      if (event.method().equals("PublishStream")) {
                         fetched.complete(built.join().fetch("orders", 1).join().getId());
                       }
                     })

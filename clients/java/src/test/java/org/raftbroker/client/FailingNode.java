@@ -25,7 +25,6 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
@@ -106,12 +105,6 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-  }
-
-  @Override
-  public void publish(PublishRequest request, StreamObserver<PublishResponse> response) {
-    keys.add(request.getIdempotencyKey());
-    reply(response, PublishResponse.newBuilder().setId(1).build());
   }
 
   @Override

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 final class PublisherTest {
@@ -22,6 +26,46 @@ final class PublisherTest {
       } finally {
         assertThat(Thread.interrupted()).isTrue();
       }
+    }
+  }
+
+  /** Regression test: closing cancelled the calls. */
+  @Test
+  void closingTheClientFlushesItsPublishes() throws IOException {
+    try (FailingNode node = FailingNode.failing(1, FailingNode.NO_QUORUM)) {
+      CompletableFuture<Long> id;
+      try (BrokerClient client = BrokerClient.connect(node.address())) {
+        id = client.publish("a", ByteString.EMPTY);
+      }
+
+      assertThat(id).isCompletedWithValue(1L);
+    }
+  }
+
+  @Test
+  void closingTheClientReportsItsUnreadFailures() {
+    BrokerClient client = BrokerClient.connect("127.0.0.1:1");
+    var unused = client.publish("a", ByteString.EMPTY);
+
+    assertThatThrownBy(client::close).hasMessageStartingWith("1 of the publisher's");
+    assertThatThrownBy(client.publish("a", ByteString.EMPTY)::join)
+        .hasMessageContaining("the client is closed");
+  }
+
+  @Test
+  void stalledSubjectBlocksOnlyItsOwnCallers() throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        BrokerClient client = BrokerClient.connect("127.0.0.1:" + silent.getLocalPort())) {
+      var stalled = client.publish("a", ByteString.copyFrom(new byte[16 << 20]));
+
+      Thread.currentThread().interrupt(); // fails the calls that would block
+      var same = client.publish("a", ByteString.EMPTY);
+      var other = client.publish("b", ByteString.EMPTY);
+
+      assertThat(Thread.interrupted()).isTrue();
+      assertThatThrownBy(() -> same.getNow(0L)).hasMessageContaining("interrupted");
+      assertThat(other.cancel(false)).isTrue();
+      assertThat(stalled.cancel(false)).isTrue();
     }
   }
 }

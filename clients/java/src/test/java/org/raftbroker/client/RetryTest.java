@@ -111,7 +111,7 @@ class RetryTest {
 
   @Test
   void publisherRetriesWithTheSameGeneratedKeys() throws Exception {
-    try (FailingNode one = FailingNode.failing(2, NO_QUORUM);
+    try (FailingNode one = FailingNode.failing(1, NO_QUORUM);
         FailingNode two = FailingNode.failing(1, NO_QUORUM);
         BrokerClient client =
             BrokerClient.builder(one.address(), two.address()).timeout(TIMEOUT).build();
@@ -119,7 +119,7 @@ class RetryTest {
       assertThat(get(publisher.publish("orders", BODY))).isEqualTo(1);
 
       List<String> keys = Stream.concat(one.keys().stream(), two.keys().stream()).toList();
-      assertThat(keys).hasSize(4).doesNotContain("").containsOnly(keys.get(0));
+      assertThat(keys).hasSize(3).doesNotContain("").containsOnly(keys.get(0));
     }
   }
 

@@ -92,6 +92,27 @@ class JavaClientTest {
     }
   }
 
+  /** Regression test: unawaited publishes overtook each other, and closing cancelled them. */
+  @Test
+  void unawaitedPublishesAreStoredInOrderAcrossALeaderKill(LocalCluster cluster) throws Exception {
+    List<CompletableFuture<Long>> ids = new ArrayList<>();
+    try (BrokerClient client = client(cluster)) {
+      ids.add(client.publish("java.unawaited", body("first")));
+      get(ids.get(0));
+      int leader = cluster.leaderOf(get(client.subjects().describe("java.unawaited")).getShard());
+
+      while (ids.size() < 10_000) {
+        ids.add(client.publish("java.unawaited", body("next")));
+        if (ids.size() == 5_000) {
+          cluster.node(leader).kill();
+        }
+      }
+    }
+
+    assertThat(ids.stream().map(id -> id.getNow(0L)))
+        .isEqualTo(LongStream.rangeClosed(1, 10_000).boxed().toList());
+  }
+
   @Test
   void administersAGroupAndReportsEachSettlement(LocalCluster cluster) throws Exception {
     BlockingQueue<String> results = new LinkedBlockingQueue<>();

@@ -1,0 +1,205 @@
+package org.raftbroker.client;
+
+import static java.util.stream.Collectors.toSet;
+
+import io.grpc.Status.Code;
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.PublishStreamRequest;
+
+/**
+ * Decides which messages a {@link PublishStream} sends next. Messages are sent in call order,
+ * except that a temporary rejection pauses its subject, while the other subjects continue. Not
+ * thread-safe.
+ */
+final class PublishQueue {
+  private static final int MAX_FRAME_MESSAGES = 256;
+  private static final int MAX_FRAME_BYTES = 512 * 1024;
+  private static final Comparator<PendingPublish> CALL_ORDER =
+      Comparator.comparingLong(message -> message.callOrder);
+
+  private final Queue<PendingPublish> waiting = new PriorityQueue<>(CALL_ORDER);
+  // Rejected messages that are due. They are sent first, even if their subject is still paused.
+  private final Queue<PendingPublish> retries = new ArrayDeque<>();
+  private final Map<String, Pause> pauses = new LinkedHashMap<>();
+  private int frameLimit = MAX_FRAME_MESSAGES;
+
+  // The state of the current call.
+  private final Map<Long, PendingPublish> inFlight = new LinkedHashMap<>();
+  private final Set<String> resumed = new HashSet<>();
+  private long sequence;
+
+  private record Pause(long untilNanos, Queue<PendingPublish> held) {}
+
+  void add(PendingPublish message) {
+    Pause pause = pauses.get(message.subject());
+    (pause == null ? waiting : pause.held).add(message);
+  }
+
+  boolean hasFrame() {
+    return next() != null;
+  }
+
+  /** Returns the next frame, whose messages are then in flight, or null if nothing can be sent. */
+  @Nullable PublishStreamRequest takeFrame() {
+    PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
+    long bytes = 0;
+    for (PendingPublish message = next(); message != null; message = next()) {
+      bytes += message.bytes();
+      if (!fits(frame.getMessagesCount() + 1, bytes)) {
+        break;
+      }
+      inFlight.put(++sequence, (retries.isEmpty() ? waiting : retries).remove());
+      frame.addMessages(message.request);
+      if (resumed.remove(message.subject())) {
+        frame.addResumedSubjects(message.subject());
+      }
+    }
+    if (frame.getMessagesCount() == 0) {
+      return null;
+    }
+    // Also list subjects without messages, so that the node can forget them.
+    for (var rest = resumed.iterator();
+        rest.hasNext() && frame.getResumedSubjectsCount() < frameLimit;
+        rest.remove()) {
+      frame.addResumedSubjects(rest.next());
+    }
+    return frame.build();
+  }
+
+  private boolean fits(int messages, long bytes) {
+    return messages == 1 || (messages <= frameLimit && bytes <= MAX_FRAME_BYTES);
+  }
+
+  private @Nullable PendingPublish next() {
+    while (true) {
+      Queue<PendingPublish> source = retries.isEmpty() ? waiting : retries;
+      PendingPublish head = source.peek();
+      if (head != null && head.id.isDone()) {
+        source.remove();
+      } else if (head != null && retries.isEmpty() && pauses.containsKey(head.subject())) {
+        add(source.remove());
+      } else {
+        return head;
+      }
+    }
+  }
+
+  /** Removes the message that a result is for. Nodes before 1.3 respond in order, with 0. */
+  PendingPublish takeInFlight(long resultSequence) {
+    long key = resultSequence == 0 ? inFlight.keySet().iterator().next() : resultSequence;
+    return Objects.requireNonNull(
+        inFlight.remove(key), "result for a message that is not in flight");
+  }
+
+  /** Holds a rejected message, and the later messages of its subject, until the given time. */
+  void pause(PendingPublish rejected, long untilNanos) {
+    pauses.compute(
+        rejected.subject(),
+        (subject, old) ->
+            new Pause(untilNanos, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
+    add(rejected);
+  }
+
+  /**
+   * Resumes the subjects that are due and have no messages in flight. They take turns to retry one
+   * frame, because the node may reject it again.
+   */
+  void resume(long nowNanos) {
+    if (pauses.isEmpty() || !retries.isEmpty()) {
+      return;
+    }
+    Set<String> busy = inFlight.values().stream().map(PendingPublish::subject).collect(toSet());
+    long bytes = 0;
+    for (String subject : List.copyOf(pauses.keySet())) {
+      Pause pause = Objects.requireNonNull(pauses.get(subject));
+      if (nowNanos - pause.untilNanos < 0 || busy.contains(subject)) {
+        continue;
+      }
+      resumed.add(subject);
+      while (!pause.held.isEmpty() && pause.held.element().rejections > 0) {
+        bytes += pause.held.element().bytes();
+        if (!fits(retries.size() + 1, bytes)) {
+          return;
+        }
+        retries.add(pause.held.remove());
+        pauses.remove(subject);
+        pauses.put(subject, pause); // it has had its turn
+      }
+      pauses.remove(subject);
+      waiting.addAll(pause.held);
+    }
+  }
+
+  /**
+   * Handles an error that ended the call because of one frame. Fails the responsible message if it
+   * is known, and otherwise makes the frames smaller. Returns false if no frame caused the error.
+   */
+  boolean rejectFrame(BrokerClientException why) {
+    // gRPC's own size limit has no reason.
+    boolean tooLarge =
+        why.code() == Code.RESOURCE_EXHAUSTED
+            && !why.wantsPause()
+            && (why.reason().isEmpty() || why.reason().equals("BODY_TOO_LARGE"));
+    if (inFlight.isEmpty() || !(tooLarge || why.code() == Code.INVALID_ARGUMENT)) {
+      return false;
+    }
+    // A node first responds to the earlier frames, unless its transport rejects a frame's size.
+    PendingPublish suspect =
+        tooLarge
+            ? Collections.max(inFlight.values(), Comparator.comparingInt(PendingPublish::bytes))
+            : inFlight.values().iterator().next();
+    frameLimit = Math.min(frameLimit, inFlight.size()) / 2;
+    if (frameLimit == 0 || suspect.bytes() > MAX_FRAME_BYTES) {
+      suspect.id.completeExceptionally(why);
+      frameLimit = MAX_FRAME_MESSAGES;
+    }
+    return true;
+  }
+
+  /** Prepares to resend the in-flight messages on a new call. */
+  void rewind() {
+    inFlight.values().forEach(this::add);
+    retries.forEach(this::add);
+    inFlight.clear();
+    retries.clear();
+    resumed.clear();
+    sequence = 0;
+  }
+
+  /** Releases the unsent messages that have failed or were cancelled. */
+  void prune() {
+    unsentQueues().forEach(queue -> queue.removeIf(message -> message.id.isDone()));
+  }
+
+  boolean hasInFlight() {
+    return !inFlight.isEmpty();
+  }
+
+  boolean isEmpty() {
+    return inFlight.isEmpty() && pauses.isEmpty() && !hasFrame();
+  }
+
+  Stream<PendingPublish> all() {
+    return Stream.concat(inFlight.values().stream(), unsent());
+  }
+
+  Stream<PendingPublish> unsent() {
+    return unsentQueues().flatMap(Queue::stream);
+  }
+
+  private Stream<Queue<PendingPublish>> unsentQueues() {
+    return Stream.concat(Stream.of(retries, waiting), pauses.values().stream().map(Pause::held));
+  }
+}
