@@ -5,6 +5,7 @@ import com.google.protobuf.Int32Value;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoUtils;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import org.raftbroker.client.BrokerClient;
@@ -13,7 +14,8 @@ import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
 /**
- * Reports UP while the client can reach a ready node and no listener has terminated unexpectedly.
+ * Reports UP while the client can reach a ready node and no listener is still connecting or has
+ * failed.
  */
 final class BrokerHealth implements HealthIndicator {
   /**
@@ -43,6 +45,10 @@ final class BrokerHealth implements HealthIndicator {
     Map<String, String> failures = listeners.failures();
     if (!failures.isEmpty()) {
       return Health.down().withDetail("endedListeners", failures).build();
+    }
+    List<String> connecting = listeners.connecting();
+    if (!connecting.isEmpty()) {
+      return Health.down().withDetail("connectingListeners", connecting).build();
     }
     try {
       return client.call(CHECK, Empty.getDefaultInstance(), RetryPolicy.ALWAYS).join().getValue()

@@ -1,15 +1,8 @@
 package org.raftbroker.spring;
 
 import org.raftbroker.client.ClientEvent;
-import org.raftbroker.client.MessageHandler;
 
-/** Records client and listener metrics. Hides Micrometer, which is an optional dependency. */
+/** Records client metrics. Hides Micrometer's meters, which are an optional dependency. */
 interface Meters {
-  Meters NONE = new Meters() {};
-
-  default void record(ClientEvent event) {}
-
-  default MessageHandler timed(String group, MessageHandler handler) {
-    return handler;
-  }
+  void record(ClientEvent event);
 }

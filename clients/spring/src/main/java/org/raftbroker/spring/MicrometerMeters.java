@@ -1,14 +1,12 @@
 package org.raftbroker.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.ClientEvent;
-import org.raftbroker.client.MessageHandler;
 
-/** Records the {@code raftbroker.calls} and {@code raftbroker.listener} timers. */
+/** Records the {@code raftbroker.calls} timer. */
 final class MicrometerMeters implements Meters, MeterBinder {
   private final CompositeMeterRegistry registry = new CompositeMeterRegistry();
 
@@ -27,21 +25,5 @@ final class MicrometerMeters implements Meters, MeterBinder {
           .timer("raftbroker.calls", "method", event.method(), "code", code)
           .record(event.duration());
     }
-  }
-
-  @Override
-  public MessageHandler timed(String group, MessageHandler handler) {
-    Timer returned = registry.timer("raftbroker.listener", "group", group, "outcome", "returned");
-    Timer threw = registry.timer("raftbroker.listener", "group", group, "outcome", "threw");
-    return delivery -> {
-      Timer.Sample sample = Timer.start(registry);
-      Timer outcome = threw;
-      try {
-        handler.handle(delivery);
-        outcome = returned;
-      } finally {
-        sample.stop(outcome);
-      }
-    };
   }
 }

@@ -1,6 +1,7 @@
 package org.raftbroker.spring;
 
 import io.grpc.TlsChannelCredentials;
+import io.micrometer.observation.ObservationRegistry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -72,8 +73,10 @@ public final class RaftBrokerAutoConfiguration {
   }
 
   @Bean
-  BrokerTemplate raftBrokerTemplate(BrokerClient client, Bodies bodies) {
-    return new BrokerTemplate(client, bodies);
+  BrokerTemplate raftBrokerTemplate(
+      BrokerClient client, Bodies bodies, ObjectProvider<ObservationRegistry> observations) {
+    return new BrokerTemplate(
+        client, bodies, observations.getIfUnique(() -> ObservationRegistry.NOOP));
   }
 
   @Bean
@@ -83,20 +86,25 @@ public final class RaftBrokerAutoConfiguration {
       Bodies bodies,
       RaftBrokerProperties properties,
       ListenerProperties listener,
-      ObjectProvider<Meters> meters) {
+      ObjectProvider<ObservationRegistry> observations,
+      ObjectProvider<HandlerDecorator> decorator) {
     return new Listeners(
         beans,
         client,
         bodies,
         properties.drainTimeout(),
-        listener.timeout(),
-        meters.getIfAvailable(() -> Meters.NONE),
-        listener.exitOnFailure() ? RaftBrokerAutoConfiguration::exit : () -> {});
+        listener,
+        observations.getIfUnique(() -> ObservationRegistry.NOOP),
+        decorator.getIfAvailable(() -> handler -> handler));
   }
 
-  /** Exits on a new thread, because Spring's shutdown hook waits for the calling thread. */
-  private static void exit() {
-    new Thread(() -> System.exit(1), "raftbroker-exit").start();
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.transaction.ConfigurableTransactionManager")
+  static class WithTransactions {
+    @Bean
+    static TransactionGuard raftBrokerTransactionGuard() {
+      return new TransactionGuard();
+    }
   }
 
   @Configuration(proxyBeanMethods = false)

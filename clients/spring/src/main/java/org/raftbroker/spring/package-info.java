@@ -1,6 +1,6 @@
 /**
  * Spring Boot integration: {@link org.raftbroker.spring.BrokerTemplate} publishes messages, and
- * methods annotated with {@link org.raftbroker.spring.BrokerListener} consume from a group.
+ * methods annotated with {@link org.raftbroker.spring.BrokerListener} receive them.
  */
 @NullMarked
 package org.raftbroker.spring;

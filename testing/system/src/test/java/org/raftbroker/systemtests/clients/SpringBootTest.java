@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,9 +12,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.StartAt;
+import org.raftbroker.client.Subscription;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.ClientProgram;
@@ -26,6 +30,8 @@ import org.raftbroker.systemtests.support.Shell;
 @SharedCluster.Usual
 public class SpringBootTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final String MAVEN_TEST =
+      "env RAFTBROKER_HOME=\"$PWD\" mvn -B -ntp -DargLine=-XX:TieredStopAtLevel=1 test -f ";
 
   @BeforeEach
   void build() throws InterruptedException {
@@ -46,12 +52,80 @@ public class SpringBootTest {
             .replace("spring-boot-starter-actuator", starter);
     Path changed = Files.writeString(project.resolve("pom-" + version + ".xml"), pom);
 
-    String printed =
-        Shell.run(
-            "env RAFTBROKER_HOME=\"$PWD\" mvn -B -ntp -DargLine=-XX:TieredStopAtLevel=1 test -f "
-                + changed);
+    String printed = Shell.run(MAVEN_TEST + changed);
 
     assertThat(printed).contains("(v" + version + ")", "Tests run: 1, Failures: 0, Errors: 0");
+  }
+
+  @Test
+  void starterTestPasses(@TempDir Path project) throws Exception {
+    Path readme = ClientProgram.directory("spring");
+    String database =
+        """
+        <dependencies>
+        <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId></dependency>
+        <dependency>
+          <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jdbc</artifactId>
+        </dependency>
+        """;
+    Files.writeString(
+        project.resolve("pom.xml"),
+        Files.readString(readme.resolve("pom.xml"))
+            .replace("<dependencies>", database)
+            .replace("${project.baseUri}", readme.toUri().toString()));
+    Files.copy(
+        readme.resolve("../../spring/StarterTest.java"),
+        Files.createDirectories(project.resolve("src/test/java")).resolve("StarterTest.java"));
+
+    assertThat(Shell.run(MAVEN_TEST + project)).contains("-- in StarterTest");
+  }
+
+  /** Regression test: unawaited publishes overtook each other, and shutdown dropped them. */
+  @Test
+  void unawaitedPublishesAreStoredInOrderAcrossALeaderKill(LocalCluster cluster)
+      throws InterruptedException {
+    String[] all =
+        Stream.of(1, 2, 3)
+            .map(n -> "127.0.0.1:" + cluster.node(n).place().grpcPort())
+            .toArray(String[]::new);
+    try (BrokerClient admin = BrokerClient.connect(all);
+        ClientProgram application =
+            ClientProgram.start(
+                "spring",
+                "--raftbroker.addresses=" + String.join(",", all),
+                "--raftbroker.listener.auto-startup=false")) {
+      cluster.client(1).publish("spring-order", "0");
+      int leader = cluster.leaderOf(admin.subjects().describe("spring-order").join().getShard());
+      application.input("send spring-order");
+      await().atMost(TIMEOUT).until(() -> !application.printed("sent").isEmpty());
+
+      cluster.node(leader).kill();
+      application.input("continue");
+
+      assertThat(application.awaitEnd(TIMEOUT)).isZero();
+      assertThat(admin.publish("spring-order", ByteString.EMPTY).join()).isEqualTo(10_002);
+      Subscription stored = admin.subscribe("spring-order", StartAt.earliest());
+      for (int i = 0; i <= 10_000; i++) {
+        assertThat(stored.next().getBody().toStringUtf8()).isEqualTo("" + i);
+      }
+    }
+  }
+
+  @Test
+  void listenerConnectsToANodeThatStartsLater(LocalCluster cluster) {
+    cluster.node(1).kill();
+    try (BrokerClient admin = BrokerClient.connect(address(cluster));
+        ClientProgram application =
+            ClientProgram.start(
+                "spring", "--raftbroker.addresses=" + address(cluster), "--group=spring-early")) {
+      awaitState(application, "DOWN 0");
+
+      cluster.restart(1);
+      admin.publish("spring-early.1", ByteString.copyFromUtf8("{\"millis\": 0}")).join();
+
+      awaitState(application, "UP 1");
+      admin.groups().delete("spring-early").join();
+    }
   }
 
   @Test
