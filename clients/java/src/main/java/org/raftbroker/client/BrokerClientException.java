@@ -102,6 +102,15 @@ public final class BrokerClientException extends RuntimeException {
     return new BrokerClientException(message, Code.DEADLINE_EXCEEDED, node, message, null, null);
   }
 
+  static BrokerClientException tooLarge(String subject, int bytes) {
+    String text =
+        "the message for \"%s\" has %d bytes; limits.maxBodyBytes is at most 8 MiB; send less data"
+            .formatted(subject, bytes);
+    var info = ErrorInfo.newBuilder().setReason("BODY_TOO_LARGE").build();
+    var details = com.google.rpc.Status.newBuilder().addDetails(Any.pack(info)).build();
+    return new BrokerClientException(text, Code.RESOURCE_EXHAUSTED, "", text, details, null);
+  }
+
   static BrokerClientException cancelled(String description, String node) {
     return of(Status.CANCELLED.withDescription(description).asRuntimeException(), node);
   }

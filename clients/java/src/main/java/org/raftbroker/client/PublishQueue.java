@@ -4,7 +4,6 @@ import static java.util.stream.Collectors.toSet;
 
 import io.grpc.Status.Code;
 import java.util.ArrayDeque;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -147,19 +146,12 @@ final class PublishQueue {
    * is known, and otherwise makes the frames smaller. Returns false if no frame caused the error.
    */
   boolean rejectFrame(BrokerClientException why) {
-    // gRPC's own size limit has no reason.
-    boolean tooLarge =
-        why.code() == Code.RESOURCE_EXHAUSTED
-            && !why.wantsPause()
-            && (why.reason().isEmpty() || why.reason().equals("BODY_TOO_LARGE"));
-    if (inFlight.isEmpty() || !(tooLarge || why.code() == Code.INVALID_ARGUMENT)) {
+    if (inFlight.isEmpty()
+        || (why.code() != Code.INVALID_ARGUMENT && !why.reason().equals("BODY_TOO_LARGE"))) {
       return false;
     }
-    // A node first responds to the earlier frames, unless its transport rejects a frame's size.
-    PendingPublish suspect =
-        tooLarge
-            ? Collections.max(inFlight.values(), Comparator.comparingInt(PendingPublish::bytes))
-            : inFlight.values().iterator().next();
+    // The node has responded to the earlier frames.
+    PendingPublish suspect = inFlight.values().iterator().next();
     frameLimit = Math.min(frameLimit, inFlight.size()) / 2;
     if (frameLimit == 0 || suspect.bytes() > MAX_FRAME_BYTES) {
       suspect.id.completeExceptionally(why);

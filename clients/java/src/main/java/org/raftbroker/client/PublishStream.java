@@ -33,6 +33,9 @@ final class PublishStream {
   private static final Metadata.Key<String> RESULTS =
       Metadata.Key.of("publish-results", Metadata.ASCII_STRING_MARSHALLER);
 
+  /** Exceeds the largest valid message. A node may reset the call for more, without a reason. */
+  private static final int MAX_MESSAGE_BYTES = 9 * 1024 * 1024;
+
   /** The precision of deadlines and retry delays. */
   private static final Duration TICK = Duration.ofMillis(25);
 
@@ -94,6 +97,9 @@ final class PublishStream {
     long now = System.nanoTime();
     for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
       latestTimes = next.times;
+      if (next.bytes() > MAX_MESSAGE_BYTES) {
+        next.id.completeExceptionally(BrokerClientException.tooLarge(next.subject(), next.bytes()));
+      }
       failIfLate(next, now);
       queue.add(next);
     }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class PublisherTest {
@@ -56,7 +57,8 @@ final class PublisherTest {
   void stalledSubjectBlocksOnlyItsOwnCallers() throws IOException {
     try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         BrokerClient client = BrokerClient.connect("127.0.0.1:" + silent.getLocalPort())) {
-      var stalled = client.publish("a", ByteString.copyFrom(new byte[16 << 20]));
+      ByteString body = ByteString.copyFrom(new byte[1 << 20]);
+      var stalled = Stream.generate(() -> client.publish("a", body)).limit(16).toList();
 
       Thread.currentThread().interrupt(); // fails the calls that would block
       var same = client.publish("a", ByteString.EMPTY);
@@ -65,7 +67,7 @@ final class PublisherTest {
       assertThat(Thread.interrupted()).isTrue();
       assertThatThrownBy(() -> same.getNow(0L)).hasMessageContaining("interrupted");
       assertThat(other.cancel(false)).isTrue();
-      assertThat(stalled.cancel(false)).isTrue();
+      stalled.forEach(id -> id.cancel(false));
     }
   }
 }

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 
@@ -24,7 +25,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
     settings = "limits: {maxBodyBytes: 4KiB, maxBatchMessages: 10}")
 class JavaClientLimitsTest {
   @ParameterizedTest
-  @ValueSource(ints = {5_000, 400_000, 2_000_000, 12_000_000, 70_000_000})
+  @ValueSource(ints = {5_000, 400_000, 2_000_000, 5_000_000, 70_000_000})
   void failsOnlyTheOversizedMessage(int bytes, LocalCluster cluster) {
     List<CompletableFuture<Long>> ids = new ArrayList<>();
     try (var client = BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
@@ -33,7 +34,10 @@ class JavaClientLimitsTest {
             client.publish("s" + bytes, ByteString.copyFrom(new byte[i == 300 ? bytes : 1000])));
       }
 
-      assertThatThrownBy(ids.remove(300)::join).hasMessageContaining("RESOURCE_EXHAUSTED");
+      assertThatThrownBy(ids.remove(300)::join)
+          .cause()
+          .isInstanceOfSatisfying(
+              BrokerClientException.class, e -> assertThat(e.reason()).isEqualTo("BODY_TOO_LARGE"));
       assertThat(ids.stream().map(CompletableFuture::join))
           .isEqualTo(LongStream.rangeClosed(1, 600).boxed().toList());
     }
