@@ -31,7 +31,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.PublishResult;
+import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
@@ -163,13 +165,27 @@ class ClientConnectionsTest {
     var rejecting =
         new BrokerGrpc.BrokerImplBase() {
           @Override
-          public void publish(PublishRequest request, StreamObserver<PublishResponse> response) {
-            if (request.getBody().isEmpty()) {
-              response.onNext(PublishResponse.newBuilder().setId(7).build());
-              response.onCompleted();
-            } else {
-              response.onError(Status.UNAVAILABLE.asRuntimeException());
-            }
+          public StreamObserver<PublishStreamRequest> publishStream(
+              StreamObserver<PublishStreamResponse> response) {
+            return new StreamObserver<>() {
+              @Override
+              public void onNext(PublishStreamRequest frame) {
+                if (frame.getMessages(0).getBody().isEmpty()) {
+                  var result = PublishResult.newBuilder().setId(7);
+                  response.onNext(PublishStreamResponse.newBuilder().addResults(result).build());
+                } else {
+                  response.onError(Status.UNAVAILABLE.asRuntimeException());
+                }
+              }
+
+              @Override
+              public void onError(Throwable cause) {}
+
+              @Override
+              public void onCompleted() {
+                response.onCompleted();
+              }
+            };
           }
         };
     Server sick =

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
+import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
@@ -247,7 +248,9 @@ class UnfinishedCallsTest {
         Publisher publisher = client.publisher()) {
       for (int i = 0; i < 16; i++) {
         publisher.publish(LARGE).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-        client.publish(LARGE).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        client
+            .call(BrokerGrpc.getPublishMethod(), LARGE, RetryPolicy.ALWAYS)
+            .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       }
     }
 
