@@ -7,7 +7,6 @@ import io.grpc.Status;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
@@ -238,9 +237,12 @@ final class PublishStream {
   }
 
   private void timeOut(PendingPublish message, BrokerClientException last) {
-    // Prefer a node's explanation, unless it denies that an unanswered retry had an effect.
-    BrokerClientException rejection = Objects.requireNonNullElse(message.lastRejection, last);
-    BrokerClientException why = last.reason().isEmpty() && rejection.isOutage() ? rejection : last;
+    // A node's earlier explanation is more informative than a missing response.
+    BrokerClientException why =
+        last.reason().isEmpty() && message.lastRejection != null
+            ? BrokerClientException.withPrefix(
+                last.getMessage() + "; last rejection: ", message.lastRejection)
+            : last;
     if (message.id.completeExceptionally(why) && stopsOnTimeout && stopReason == null) {
       stopReason = why;
     }
