@@ -142,7 +142,7 @@ public final class GrpcServer {
             loops,
             memory.calls(),
             memory.responses(),
-            limits.maxTransportBytes(),
+            limits.maxRequestBytes(),
             cause -> ErrorStatus.of(cause).proto());
     this.connections = ConnectionLimit.ofThisProcess(memory.connections(), GrpcServer::isIdle);
     ClientCertificates ofClients = new ClientCertificates(certificates);

@@ -5,7 +5,6 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.FairLimiter;
 
@@ -44,7 +43,8 @@ public final class InboundFlow {
   private long announced;
   private long requested;
   private long demanded;
-  private IntConsumer deframer = count -> {};
+  private Runnable readNext = () -> {};
+  private Runnable onOversized = () -> {};
   private int windowBytes = WINDOW_BYTES;
   private boolean isWaiting;
   private boolean isHalfClosed;
@@ -55,7 +55,7 @@ public final class InboundFlow {
   private volatile @Nullable Future<?> progressCheck;
 
   /** A large request: its index among the stream's requests, its size, and its end offset. */
-  private record Upload(long index, int bytes, long end) {}
+  private record Upload(long index, long bytes, long end) {}
 
   InboundFlow(MeteredCall call, MeteredConnection connection, CallBudget budget) {
     this.call = call;
@@ -69,9 +69,20 @@ public final class InboundFlow {
     connection.setWindow(call.stream(), MAX_WINDOW_BYTES);
   }
 
-  /** Passes the handler's demand for requests to gRPC's deframer, as they are admitted. */
-  public void request(int count, IntConsumer target) {
-    deframer = target;
+  /**
+   * Connects the call's handler.
+   *
+   * @param readNext makes gRPC read one request
+   * @param onOversized runs instead for a request above the size limit, for which gRPC would reset
+   *     the stream without a reason
+   */
+  public void connect(Runnable readNext, Runnable onOversized) {
+    this.readNext = readNext;
+    this.onOversized = onOversized;
+  }
+
+  /** Reads this many more requests, as they are admitted. */
+  public void request(int count) {
     demanded += count;
     if (isTrusted) {
       announced = demanded;
@@ -108,10 +119,10 @@ public final class InboundFlow {
               | data.getUnsignedByte(data.readerIndex() + (int) (requestEnd++ - start));
       if (++prefixBytes == PREFIX_BYTES) {
         prefixBytes = 0;
-        requestEnd += Integer.toUnsignedLong(length);
-        // gRPC rejects an oversized request as soon as it reads the prefix.
-        if (length > WINDOW_BYTES && length <= budget.maxRequestBytes()) {
-          uploads.add(new Upload(announced, length, requestEnd));
+        long bytes = Integer.toUnsignedLong(length);
+        requestEnd += bytes;
+        if (bytes > WINDOW_BYTES) {
+          uploads.add(new Upload(announced, bytes, requestEnd));
         }
         announced++;
       }
@@ -128,13 +139,18 @@ public final class InboundFlow {
       } else {
         requested++;
         adaptWindow();
-        deframer.accept(1);
+        readNext.run();
       }
     }
   }
 
   private void reserve(Upload upload) {
     releaseMemory();
+    isWaiting = true;
+    if (upload.bytes > budget.maxRequestBytes()) {
+      onOversized.run();
+      return;
+    }
     FairLimiter.Permit next = budget.uploads().permit(call.client(), upload.bytes);
     permit = next;
     Runnable resume =
@@ -144,7 +160,7 @@ public final class InboundFlow {
             advance();
           }
         };
-    isWaiting = true;
+
     if (next.acquire(() -> connection.loop().execute(resume))) {
       receive(upload);
     }
@@ -152,7 +168,7 @@ public final class InboundFlow {
 
   private void receive(Upload upload) {
     isWaiting = false;
-    connection.openWindow(call.stream(), upload.bytes);
+    connection.openWindow(call.stream(), (int) upload.bytes);
     watchProgress(upload);
   }
 

@@ -107,7 +107,7 @@ public final class BrokerService {
             BrokerGrpc.getPublishBatchMethod(),
             this::publishBatch,
             (request, response, nanos) -> {})
-        .encoded(BrokerGrpc.getPublishStreamMethod(), streams.bound(publishStreams))
+        .encoded(BrokerGrpc.getPublishStreamMethod(), publishStreams)
         .encoded(
             BrokerGrpc.getSubscribeMethod(),
             streams.bound(

@@ -21,8 +21,8 @@ import org.raftbroker.message.NewMessage;
  * @param maxUnaryCalls number of concurrent calls allowed per connection in addition to {@code
  *     maxStreamsPerConnection}; 4,000. Without this allowance, a client with too many streams would
  *     silently wait instead of being rejected, which would also block its other calls
- * @param maxStreamsPerConnection maximum number of subscriptions and publish streams on one
- *     connection; 1 to 1000000, default 1000. Further streams are rejected with TOO_MANY_STREAMS
+ * @param maxStreamsPerConnection maximum number of subscriptions and workers on one connection; 1
+ *     to 1000000, default 1000. Further streams are rejected with TOO_MANY_STREAMS
  * @param maxUnansweredMessages maximum number of in-flight messages on a publish stream; 20,000. At
  *     this limit the node stops reading the stream
  * @param handshakeTimeout how long a new connection may take for the HTTP/2 handshake; 10 s
@@ -104,11 +104,7 @@ public record LimitsConfig(
     return 2 * maxBodyBytes + FRAME_OVERHEAD_BYTES;
   }
 
-  /**
-   * Returns the maximum frame size that the transport accepts, including from other nodes. It
-   * exceeds the broker's own limits, because gRPC's error for an oversized frame is unhelpful: an
-   * open stream fails with CANCELLED and no details.
-   */
+  /** Returns the maximum frame size that the transport accepts, including from other nodes. */
   public int maxTransportBytes() {
     return Math.max(
         maxRequestBytes(), MAX_FORWARDED_BYTES + maxBodyBytes + 2 * FRAME_OVERHEAD_BYTES);

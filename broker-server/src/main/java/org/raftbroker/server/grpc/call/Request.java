@@ -25,6 +25,7 @@ public final class Request<T> {
   private byte[] frame;
   private long heapBytes = -1;
   private boolean isCompressionBomb;
+  private boolean isOversized;
   private @Nullable T message;
   private Runnable onDecode = () -> {};
 
@@ -33,6 +34,13 @@ public final class Request<T> {
     this.frame = frame;
     this.wireBytes = frame.length;
     this.isCompressed = isCompressed;
+  }
+
+  /** Returns a request that was not read because of its size, and thus fails to decode. */
+  static <T> Request<T> oversized(RequestDecoder<T> decoder) {
+    Request<T> request = new Request<>(decoder, RELEASED, false);
+    request.isOversized = true;
+    return request;
   }
 
   /** Returns whether decoding may be expensive, on the order of milliseconds. */
@@ -89,6 +97,9 @@ public final class Request<T> {
   }
 
   private byte[] uncompressed() {
+    if (isOversized) {
+      throw decoder.tooLarge();
+    }
     byte[] bytes = isCompressed ? decoder.decompress(frame) : frame;
     isCompressionBomb = bytes.length / BOMB_RATIO > wireBytes;
     return bytes;

@@ -147,7 +147,7 @@ final class RequestDecoder<T> {
     }
   }
 
-  private BrokerException tooLarge() {
+  BrokerException tooLarge() {
     String advice =
         maxBytes == MAX_CONTROL_BYTES
             ? "shorten its fields"

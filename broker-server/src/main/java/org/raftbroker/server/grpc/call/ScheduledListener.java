@@ -4,6 +4,7 @@ import io.grpc.Context;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.ForwardingServerCallListener;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
@@ -46,7 +47,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
 
           @Override
           public void request(int count) {
-            meter.inbound().request(count, call::request);
+            meter.inbound().request(count);
           }
 
           @Override
@@ -65,6 +66,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
     this.scheduler = scheduler;
     this.observer = observer;
     this.call = watched;
+    meter.inbound().connect(() -> call.request(1), () -> onOversized(call.getMethodDescriptor()));
     this.handler = method.startCall(watched, headers);
   }
 
@@ -86,6 +88,14 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
   public void onHalfClose() {
     isHalfClosePending = true;
     submit();
+  }
+
+  /**
+   * Lets the handler reject the request like any other, after its responses to earlier requests.
+   */
+  private void onOversized(MethodDescriptor<Request<Q>, ?> method) {
+    onMessage(Request.oversized(((RequestMarshaller<Q>) method.getRequestMarshaller()).decoder()));
+    onHalfClose();
   }
 
   private void submit() {

@@ -15,6 +15,7 @@ import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -331,6 +332,23 @@ final class PublishStreamTest {
         .cause()
         .satisfies(e -> assertThat(Rejection.of(e).reason()).isEqualTo("TOO_MANY_PENDING"));
     node().releasePublishes();
+  }
+
+  /** Regression test: gRPC reset the stream, so the client saw only CANCELLED. */
+  @Test
+  void oversizedFrameClosesStreamWithAReasonAfterPendingResponses() throws Exception {
+    started = TestNode.alone(directory);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    var requests = open(responses);
+
+    requests.onNext(frame("orders"));
+    requests.onNext(
+        PublishStreamRequest.newBuilder()
+            .addAllMessages(Collections.nCopies(20, large("orders")))
+            .build());
+
+    assertThat(take(responses, 1).get(0).getId()).isOne();
+    assertThat(Rejection.of(responses.end()).reason()).isEqualTo("BODY_TOO_LARGE");
   }
 
   private void awaitBackpressure() {
