@@ -151,6 +151,59 @@ resources:
                 - name: envoy.filters.http.grpc_web
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_web.v3.GrpcWeb
+                # The transcoder ignores unknown fields, so a misspelled "body" would publish an empty message. Only the
+                # json route enables this filter.
+                - name: known-fields
+                  disabled: true
+                  typed_config:
+                    "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                    default_source_code:
+                      inline_string: |
+                        local MESSAGE = "subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis"
+                        local FIELDS = {Publish = MESSAGE, Broadcast = MESSAGE, PublishBatch = "messages " .. MESSAGE,
+                                        PublishStream = "messages resumedSubjects " .. MESSAGE}
+
+                        local function closing_quote(json, at)
+                          repeat
+                            at = json:find('"', at + 1, true)
+                            if not at then return #json end
+                            local before = at - 1
+                            while json:sub(before, before) == "\\" do before = before - 1 end
+                          until (at - before) % 2 == 1
+                          return at
+                        end
+
+                        -- Returns the first key that is neither a field nor a header name. The transcoder checks the syntax.
+                        local function unknown_key(json, fields)
+                          local known, key, in_headers = {}, "", false
+                          for field in fields:gmatch("%a+") do
+                            known[field] = true
+                            known[field:gsub("%u", "_%0"):lower()] = field ~= "expirationSeconds"
+                          end
+                          local at = 1
+                          while at <= #json do
+                            local char = json:sub(at, at)
+                            if char == '"' then
+                              local last = closing_quote(json, at)
+                              key, at = json:sub(at + 1, math.min(last - 1, at + 64)), last
+                            elseif char == "{" then in_headers = key == "headers"
+                            elseif char == "}" then in_headers = false
+                            elseif char == "," then key = ""
+                            elseif char == ":" and not (in_headers or known[key]) then return key end
+                            at = at + 1
+                          end
+                        end
+
+                        function envoy_on_request(call)
+                          local fields = FIELDS[call:headers():get(":path"):match("^/broker.Broker/(%a+)")]
+                          local body = fields and call:body()
+                          local key = body and unknown_key(body:getBytes(0, body:length()), fields)
+                          if key then
+                            local text = "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. fields
+                            call:respond({[":status"] = "400", ["content-type"] = "application/json"},
+                                         '{"code":3,"message":"' .. text .. '"}')
+                          end
+                        end
                 # Accepts protobuf's JSON form (https://protobuf.dev/programming-guides/json) at POST /broker.Broker/METHOD.
                 - name: envoy.filters.http.grpc_json_transcoder
                   typed_config:
@@ -160,6 +213,10 @@ resources:
                     services: [broker.Broker]
                     auto_mapping: true
                     convert_grpc_status: true
+                    request_validation_options: {reject_unknown_method: true, reject_unknown_query_parameters: true}
+                    # Fits the highest configurable body size limit (8 MiB) in Base64.
+                    max_request_body_size: &json-bytes 12582912
+                    max_response_body_size: *json-bytes
                     print_options:
                       # Stream subscription messages as they arrive, one per line.
                       stream_newline_delimited: true
@@ -205,7 +262,7 @@ resources:
                         #   - exact: https://console.example
                         allow_origin_string_match: []
                         allow_methods: POST
-                        allow_headers: content-type,x-grpc-web,x-user-agent,grpc-timeout,authorization
+                        allow_headers: content-type,x-grpc-web,x-user-agent,grpc-timeout,authorization,traceparent,tracestate,baggage
                         expose_headers: grpc-status,grpc-message,grpc-status-details-bin,retry-after
                         max_age: "600"
                     # Only client-facing services are routed. Peer RPCs are not exposed.
@@ -276,8 +333,7 @@ resources:
                       - name: reflection
                         match: {prefix: /grpc.reflection., headers: *grpc}
                         route: *without-end
-                      # CORS preflight requests. Envoy responds if the origin is listed above; otherwise the node
-                      # rejects the request.
+                      # CORS preflight requests. Envoy accepts them if the origin is listed above.
                       - name: may-i
                         match:
                           prefix: /broker.Broker/
@@ -285,17 +341,19 @@ resources:
                             - name: ":method"
                               string_match: {exact: OPTIONS}
                         route: {cluster: nodes, timeout: 5s}
-                      # A JSON request for an existing method has already been transcoded to gRPC and matched a route
-                      # above.
-                      - name: no-such-method
+                      # A JSON request matches this route until it is transcoded, and then a route above. It must not be a
+                      # direct response, for which the CORS filter would add no headers.
+                      - name: json
                         match:
                           prefix: /broker.Broker/
                           headers:
                             - name: content-type
                               string_match: {prefix: application/json}
-                        direct_response:
-                          status: 404
-                          body: {inline_string: "no such method; try for example POST /broker.Broker/Publish\n"}
+                        request_body_buffer_limit: *json-bytes
+                        typed_per_filter_config:
+                          known-fields:
+                            "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.LuaPerRoute
+                        route: {cluster: nodes, idle_timeout: 60s}
                       # Pages of any origin can send other content types without a preflight request. So do not accept them as JSON.
                       - name: no-such-content
                         match: {prefix: /broker.Broker/}

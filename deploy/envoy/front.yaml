@@ -53,10 +53,16 @@ overload_manager:
     - name: envoy.overload_actions.stop_accepting_requests
       triggers:
         - {name: *heap, threshold: {value: 1.0}}
+  # Envoy resets only HTTP/2 streams, so also abort HTTP/1.1 uploads, which may be large JSON messages.
+  loadshed_points:
+    - name: envoy.load_shed_points.http1_server_abort_dispatch
+      triggers:
+        - {name: *heap, threshold: {value: 0.6}}
 
 static_resources:
   listeners:
     - name: metrics
+      bypass_overload_manager: true
       address:
         socket_address: {address: 0.0.0.0, port_value: 9902}
       filter_chains:

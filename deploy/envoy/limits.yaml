@@ -34,9 +34,10 @@ resources:
           token_bucket: &publish-batch {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
         - entries: [{key: method, value: /broker.Broker/PublishBatch}, *no-certificate, *address]
           token_bucket: *publish-batch
-        # Counts opened streams, not the messages on them, which the node itself limits.
+        # Counts opened streams, not the messages on them. Each library client publishes on one stream; limit its
+        # messages with a tenant quota (docs/operations/envoy.md).
         - entries: [{key: method, value: /broker.Broker/PublishStream}, *certificate]
-          token_bucket: &publish-stream {tokens_per_fill: 10, fill_interval: 1s, max_tokens: 100}
+          token_bucket: &publish-stream {tokens_per_fill: 100, fill_interval: 1s, max_tokens: 1000}
         - entries: [{key: method, value: /broker.Broker/PublishStream}, *no-certificate, *address]
           token_bucket: *publish-stream
         # Counts opened subscriptions. max_tokens is higher, so that a client can reopen all its subscriptions after it lost its connection.

@@ -88,6 +88,13 @@ def test_rate_limits_match_api(with_envoy):
             assert {m for m in methods if re.fullmatch(header["string_match"]["safe_regex"]["regex"], m)} == limited
 
 
+def test_known_json_fields_match_api(with_envoy):
+    api = (ROOT / "proto/src/main/proto/broker.proto").read_text()
+    message = re.search(r"^message PublishRequest {(.*?)^}", api, re.MULTILINE | re.DOTALL)[1]
+    fields = {re.sub(r"_(.)", lambda m: m[1].upper(), name) for name in re.findall(r"(\w+) = \d+;", message)}
+    assert set(re.search(r'local MESSAGE = "(.*)"', with_envoy.files["clients.yaml"])[1].split()) == fields
+
+
 def test_container_matches_configuration(with_envoy):
     files, mounts = with_envoy.files, {m["name"]: m["mountPath"] for m in with_envoy.envoy["volumeMounts"]}
     assert {f"{mounts['envoy']}/sidecar.yaml", "--reject-unknown-dynamic-fields"} <= set(with_envoy.envoy["args"])

@@ -178,6 +178,31 @@ class BrowserClientTest {
     }
   }
 
+  /** Regression test: the message was stored, but the page could not read the response. */
+  @Test
+  void allowedOriginReadsJsonResponsesAndErrors() {
+    open(ALLOWED, envoy.uri("").toString(), "web.json");
+
+    List<String> responses =
+        browser.texts(
+            """
+        const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+        const post = (method, fields) => fetch(arguments[0] + method, {
+          method: "POST",
+          headers: { "content-type": "application/json", traceparent },
+          body: JSON.stringify({ subject: "web.json", ...fields }),
+        }).then(async (response) => `${response.status} ${await response.text()}`, String);
+        return Promise.all([
+          post("Publish", { body: "aGk=" }), post("Publish", { data: "aGk=" }), post("Fetch", { id: 9 }),
+        ]);
+        """,
+            envoy.uri("/broker.Broker/").toString());
+
+    assertThat(responses.get(0)).isEqualTo("200 {\"id\":\"1\"}");
+    assertThat(responses.get(1)).startsWith("400").contains("unknown field 'data'");
+    assertThat(responses.get(2)).startsWith("404").contains("ID_NOT_PUBLISHED");
+  }
+
   @Test
   void showsTheErrorReasonAndContinues(LocalCluster cluster) {
     open(ALLOWED, envoy.uri("").toString(), "web..refused");

@@ -25,6 +25,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -46,6 +47,8 @@ import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
@@ -57,7 +60,9 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
+import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
@@ -401,9 +406,32 @@ class EnvoyTest {
 
       assertThat(subscription.next().getBody()).isEqualTo(body);
       assertThat(subscription.next().getId()).isEqualTo(2);
-      Awaitility.await("the log has the publish with the client's name")
+      assertThat(client.fetch("envoy.java", 1)).succeedsWithin(TIMEOUT);
+      Awaitility.await("the log has the fetch with the client's name")
           .atMost(TIMEOUT)
           .until(() -> envoy.calls().stream().anyMatch(c -> c.certificate().equals("CN=java")));
+    }
+  }
+
+  @Test
+  void tenantQuotaLimitsALibraryClientWithoutAuthentication(LocalCluster cluster) throws Exception {
+    var tenant = Tenant.newBuilder().setName("envoy").addSubjects("envoy.quota.>");
+    var change = ChangeAccessRequest.newBuilder().setSetTenant(tenant.setMessagesPerSecond(5));
+    var unused = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of());
+        BrokerClient client =
+            BrokerClient.builder(envoy.uri("").getAuthority())
+                .credentials(envoy.certificates().ofJavaClient("java"))
+                .build()) {
+      long began = System.nanoTime();
+
+      for (long id = 1; id <= 30; id++) {
+        assertThat(client.publish("envoy.quota.a", ByteString.EMPTY))
+            .succeedsWithin(TIMEOUT)
+            .isEqualTo(id);
+      }
+
+      assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(Duration.ofSeconds(4));
     }
   }
 
@@ -418,14 +446,15 @@ class EnvoyTest {
                 .credentials(envoy.certificates().ofJavaClient("java"))
                 .build();
         Subscription subscription = client.subscribe("envoy.age", StartAt.earliest())) {
-      Awaitility.await("publishes have used two connections")
+      Awaitility.await("fetches have used two connections")
           .atMost(TIMEOUT)
           .until(
               () -> {
                 long id = client.publish("envoy.age", ByteString.EMPTY).get(30, TimeUnit.SECONDS);
                 assertThat(subscription.next().getId()).isEqualTo(id);
+                assertThat(client.fetch("envoy.age", id)).succeedsWithin(TIMEOUT);
                 return envoy.calls().stream()
-                        .filter(call -> call.method().endsWith("/Publish"))
+                        .filter(call -> call.method().endsWith("/Fetch"))
                         .map(Envoy.Call::client)
                         .distinct()
                         .count()
@@ -539,6 +568,66 @@ class EnvoyTest {
                   () -> post(http, json(envoy, "Publish", message)),
                   response -> response.statusCode() == 429);
       assertThat(limited.headers().firstValue("retry-after")).contains("1");
+    }
+  }
+
+  /** Regression test: responses above 256 KiB, or 1 MiB with HTTP/1.1, failed with HTTP 500. */
+  @ParameterizedTest
+  @EnumSource(names = {"HTTP_1_1", "HTTP_2"})
+  void jsonCarriesTheLargestMessageAlsoAfterAnIdlePeriod(
+      HttpClient.Version version, LocalCluster cluster) throws IOException, InterruptedException {
+    String subject = "{\"subject\": \"envoy." + version + "\"";
+    String body = "\"body\":\"" + Base64.getEncoder().encodeToString(new byte[4 << 20]) + "\"";
+    var shortTimeout = Map.of("nodes, idle_timeout: 60s", "nodes, idle_timeout: 3s");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, shortTimeout)) {
+      HttpClient http = browser(envoy);
+      var subscribe = json(envoy, "Subscribe", subject + ", \"fromId\": 1}").version(version);
+      var subscription = http.sendAsync(subscribe.build(), BodyHandlers.ofLines());
+      awaitPassed(Duration.ofSeconds(5), System.nanoTime());
+
+      var published =
+          post(http, json(envoy, "Publish", subject + "," + body + "}").version(version));
+      var fetched = post(http, json(envoy, "Fetch", subject + ", \"id\": 1}").version(version));
+
+      assertThat(published.body()).isEqualTo("{\"id\":\"1\"}");
+      assertThat(fetched.version()).isEqualTo(version);
+      assertThat(fetched.body().contains(body)).as("%s", fetched).isTrue();
+      try (Stream<String> lines = subscription.join().body()) {
+        assertThat(lines.anyMatch(line -> line.contains(body))).isTrue();
+      }
+    }
+  }
+
+  /** Regression test: a misspelled "body" published an empty message. */
+  @Test
+  void rejectsUnknownJsonFieldsOfMessages(LocalCluster cluster)
+      throws IOException, InterruptedException {
+    String valid =
+        """
+        {"subject": "envoy.fields", "headers": {"a\\"}": ":\\\\", "b": "{"}, "idempotency_key": "k", "body": "aGk="}
+        """;
+    String misspelled = valid.replace("body", "data");
+    String batch = "{\"messages\": [" + valid + "," + misspelled + "]}";
+    var requests =
+        Map.of(
+            "Publish",
+            misspelled,
+            "Broadcast",
+            misspelled,
+            "PublishBatch",
+            batch,
+            "PublishStream",
+            "[" + batch + "]");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+
+      for (var request : requests.entrySet()) {
+        var response = post(http, json(envoy, request.getKey(), request.getValue()));
+        assertThat(response.statusCode()).as(request.getKey()).isEqualTo(400);
+        assertThat(response.body()).contains("unknown field 'data'", "body");
+      }
+
+      assertThat(post(http, json(envoy, "Publish", valid)).body()).isEqualTo("{\"id\":\"1\"}");
     }
   }
 
