@@ -30,7 +30,7 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 		retries.giveUpAt = retries.giveUpAt.Add(wait)
 	}
 	for {
-		node := nodes.acquire(method == contract.Broker_Publish_FullMethodName)
+		node := nodes.acquire(false)
 		limit := retries.left()
 		if repeat {
 			limit = min(limit, retries.allowance(int64(proto.Size(request))))

@@ -32,6 +32,8 @@ type Client struct {
 	workers    sync.WaitGroup
 	// publishers has the open publishers as its keys.
 	publishers sync.Map
+	// publisher carries the messages of Publish.
+	publisher *Publisher
 }
 
 // New returns a client with default settings for the nodes at these addresses (host:port); see [NewWith].
@@ -48,11 +50,12 @@ func NewWith(config Config) (*Client, error) {
 	}
 	client := &Client{nodes: nodes, inject: config.Inject, origin: rand.Text()}
 	client.closing, client.beginClose = context.WithCancel(context.Background())
+	client.publisher = client.NewPublisher()
 	return client, nil
 }
 
-// Close drains the workers and closes the publishers, then cancels all calls and closes all connections. It returns the
-// publishers' unread failures. A handler must not call it, because it would deadlock.
+// Close drains the workers and waits for all publishes, then cancels the other calls and closes all connections. It
+// returns the publishers' unread failures. A handler must not call it, because it would deadlock.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	c.beginClose()
@@ -104,11 +107,10 @@ func WithDeliverAfter(delay time.Duration) PublishOption {
 // Publish publishes one message and returns its ID once a majority of replicas have persisted it. It retries, failing
 // over between nodes, until the timeout expires or ctx is done. If [Error.MayHaveHappened] is true for the error, the
 // message may or may not have been published; it is safe to retry with the same idempotency key.
+//
+// Concurrent calls share one stream. A rejected subject does not delay other subjects.
 func (c *Client) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) (int64, error) {
-	request := c.keyed(c.request(ctx, subject, body, options))
-	response, err := call[contract.PublishResponse](ctx, c.nodes, contract.Broker_Publish_FullMethodName, request, repeatable)
-	c.nodes.follow(response.GetLeader())
-	return response.GetId(), err
+	return c.publisher.call(ctx, subject, body, options)
 }
 
 func (c *Client) request(ctx context.Context, subject string, body []byte, options []PublishOption) *contract.PublishRequest {

@@ -68,7 +68,7 @@ func TestOnlyAnInvalidTokenFailsAllMessages(t *testing.T) {
 	for token, test := range map[string]struct {
 		code     codes.Code
 		failures int
-	}{"invalid": {codes.Unauthenticated, 10}, "revoked": {codes.Unauthenticated, 1}, "expired": {codes.Unavailable, 0}} {
+	}{"invalid": {codes.Unauthenticated, 10}, "revoked": {codes.Unauthenticated, 0}, "expired": {codes.Unavailable, 0}} {
 		t.Run(token, func(t *testing.T) {
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
@@ -137,4 +137,36 @@ func TestDetectsHeadBelowPosition(t *testing.T) {
 			t.Errorf("isBeyond(head %d) = %t, want %t", head, got, want)
 		}
 	}
+}
+
+func TestPausedSubjectResumesInOrderWithOneFrameInFlight(t *testing.T) {
+	o, now := newOutbox(), time.Now()
+	add := func(key string) {
+		o.add(&Pending{request: &contract.PublishRequest{IdempotencyKey: key}, subject: key[:1], bytes: frameBytes})
+	}
+	expect := func(want ...string) {
+		t.Helper()
+		var got []string
+		for frame, bytes := o.nextFrame(now); bytes > 0; frame, bytes = o.nextFrame(now) {
+			got = append(append(got, frame.ResumedSubjects...), frame.Messages[0].IdempotencyKey)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("sent %v, want %v", got, want)
+		}
+	}
+	reject := func(sequence int64) {
+		o.settle(&contract.PublishResult{Sequence: sequence}, &Error{Code: codes.Unavailable}, now)
+		now = now.Add(time.Second)
+	}
+	add("a1")
+	add("a2")
+	expect("a1", "a2")
+
+	reject(2)
+	add("a3")
+	add("b1")
+	expect("b1")
+
+	reject(1)
+	expect("a", "a1")
 }

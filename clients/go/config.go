@@ -26,7 +26,7 @@ type Config struct {
 // Event is a call attempt, a received stream frame, or a stream failure. A rejected settlement is reported as a failed
 // Settle.
 type Event struct {
-	// Method is the RPC method name, such as Publish.
+	// Method is the RPC method name, such as Fetch.
 	Method string
 	// Node is the address that was called.
 	Node string

@@ -1,7 +1,7 @@
 package raftbroker
 
 import (
-	"cmp"
+	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -24,18 +25,26 @@ const (
 	// windowBytes limits the total size of in-flight messages. It is also the client-side size limit for one message:
 	// no node accepts a larger message, and sending it could break the stream.
 	windowBytes = 10 << 20
-	// frameBytes limits the total message size per frame. A larger message gets its own frame.
-	frameBytes = 512 << 10
 	// leastBytes is the minimum size charged per message against the byte limits. This caps the number of messages at
 	// 5,120 in flight and 256 per frame.
 	leastBytes = 2 << 10
+
+	// publishTick is how often a publisher with unfinished messages checks their deadlines and retry delays.
+	publishTick = 20 * time.Millisecond
+	// failoverInterval limits how often an unavailable shard makes a publisher try another node.
+	failoverInterval = 2 * time.Second
+	// To switch to the leader without resending, a publisher stops sending until all results have arrived. It waits for
+	// at most leaderWait, once per leaderWaitInterval.
+	leaderWait         = 500 * time.Millisecond
+	leaderWaitInterval = 10 * time.Second
 
 	streamMethod = "PublishStream"
 )
 
 var (
 	errSilent = status.Error(codes.DeadlineExceeded, "request timed out")
-	errMoved  = errors.New("the next stream starts at the leader")
+	errMoved  = errors.New("the next stream starts at another node")
+	errClosed = status.Error(codes.Canceled, "the client is closed")
 )
 
 // Publisher is a publish stream, which is the fastest way to publish. Messages published while a frame is being written
@@ -43,7 +52,7 @@ var (
 // the next node, in order, and are still published exactly once.
 //
 // Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
-// with TOO_MANY_PENDING). A message that times out does not affect later messages. A Publisher is safe for concurrent
+// with QUOTA_EXCEEDED). A message that times out does not affect later messages. A Publisher is safe for concurrent
 // use.
 type Publisher struct {
 	client   *Client
@@ -52,27 +61,21 @@ type Publisher struct {
 	// ctx is cancelled by Close.
 	ctx context.Context
 	end context.CancelFunc
-	// added is signalled when messages are added.
-	added chan struct{}
+	// wake is signalled when there may be messages to send.
+	wake       chan struct{}
+	unfinished sync.WaitGroup
 
-	mutex sync.Mutex
-	// unanswered holds the in-flight messages in send order. Responses arrive in the same order.
-	unanswered []*Pending
-	// rejected holds the temporarily rejected messages. The node also rejects later messages on their subjects, and
-	// ends the stream after the retry delay.
-	rejected []*Pending
-	// sequence is the number of messages added so far.
-	sequence uint64
-	// sent is the number of in-flight messages sent on the current stream.
-	sent int
-	// moving is whether the current stream should close after its last response, so that the publisher can switch to
-	// the leader.
-	moving bool
+	mutex           sync.Mutex
+	outbox          *outbox
+	closed, ticking bool
+	// address is the node of the current or last stream.
+	address                  string
+	failedOverAt, waitsUntil time.Time
 	// accepted is whether the current stream has received a response.
 	accepted bool
 	// silence is the timer that cancels the current stream if the node does not respond in time.
 	silence *time.Timer
-	// largest is the size of the largest frame sent on the current stream.
+	// largest is the size of the largest frame since the stream was last idle.
 	largest int64
 	// retries is owned by the run goroutine, which holds the mutex to modify it while a stream is open.
 	retries *retries
@@ -80,23 +83,35 @@ type Publisher struct {
 
 // Pending is a published message whose response may not have arrived yet.
 type Pending struct {
-	request  *contract.PublishRequest
-	sequence uint64
-	bytes    int64
-	giveUpAt time.Time
+	// request is nil once the message is finished.
+	request *contract.PublishRequest
+	// isBorrowed is whether the request refers to the caller's buffers, which are valid until the message is finished.
+	isBorrowed bool
+	subject    string
+	bytes      int64
+	giveUpAt   time.Time
+
+	// State of the outbox.
+	order       uint64
+	element     *list.Element
+	frameBytes  int64
+	wasRejected bool
+	// doubts counts the attempts that may have published the message.
+	doubts int
 
 	answered chan struct{}
 	id       int64
 	err      error
 
-	failures *unreadFailures
-	// tally counts this message while its failure is unread. It is guarded by the mutex of failures.
+	publisher *Publisher
+	// tally counts this message while its failure is unread. It is guarded by the mutex of the publisher's failures.
 	tally *tally
 }
 
 // NewPublisher starts a publisher. Close it before closing the client.
 func (c *Client) NewPublisher() *Publisher {
-	p := &Publisher{client: c, window: semaphore.NewWeighted(windowBytes), added: make(chan struct{}, 1)}
+	p := &Publisher{client: c, window: semaphore.NewWeighted(windowBytes), wake: make(chan struct{}, 1), outbox: newOutbox()}
+	p.address = c.nodes.config.Addresses[0]
 	p.ctx, p.end = context.WithCancel(context.Background())
 	c.publishers.Store(p, nil)
 	go p.run()
@@ -117,6 +132,10 @@ func (p *Publisher) Flush(ctx context.Context) error {
 func (p *Publisher) Close() error {
 	// Cannot fail: this context is never cancelled.
 	_ = p.window.Acquire(context.Background(), windowBytes)
+	p.mutex.Lock()
+	p.closed = true
+	p.mutex.Unlock()
+	p.unfinished.Wait()
 	p.end()
 	p.window.Release(windowBytes)
 	p.client.publishers.Delete(p)
@@ -130,100 +149,164 @@ func (p *Publisher) Close() error {
 // Publish publishes one message without waiting for the response. It blocks only while 10 MiB or 5,120 messages are in
 // flight, and stops blocking when ctx is done. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
-	request := p.client.keyed(p.client.request(ctx, subject, slices.Clone(body), options))
-	request.Headers = maps.Clone(request.Headers)
-	message := &Pending{request: request, failures: &p.failures, answered: make(chan struct{})}
-	if err := p.admit(ctx, message); err != nil {
-		message.answer(0, err)
-	} else {
-		p.add(message)
+	message, err := p.newMessage(ctx, subject, body, options)
+	if err == nil && message.bytes > windowBytes {
+		err = fmt.Errorf("the message has %d bytes, more than any node accepts", message.bytes)
 	}
+	if err == nil {
+		err = p.window.Acquire(ctx, message.bytes)
+	}
+	if err == nil {
+		message.request.Body, message.request.Headers = slices.Clone(message.request.Body), maps.Clone(message.request.Headers)
+		if p.add(message) {
+			return message
+		}
+		p.window.Release(message.bytes)
+		err = errors.New("the publisher is closed")
+	}
+	message.answer(0, err)
 	return message
 }
 
-func (p *Publisher) admit(ctx context.Context, message *Pending) error {
-	// Encode the message now, so that an encoding error, such as invalid UTF-8 in the subject, fails only this message
-	// and not the whole stream.
-	encoded, err := proto.Marshal(message.request)
+// call publishes a message and waits for its result. The message stays in the caller's buffers, so it needs no room in
+// the window, which a paused subject could fill.
+func (p *Publisher) call(ctx context.Context, subject string, body []byte, options []PublishOption) (int64, error) {
+	message, err := p.newMessage(ctx, subject, body, options)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if len(encoded) > windowBytes {
-		return fmt.Errorf("the message has %d bytes, more than any node accepts", len(encoded))
+	message.isBorrowed = true
+	added := ctx.Err() == nil && p.add(message)
+	if added {
+		select {
+		case <-message.answered:
+			return message.id, message.err
+		case <-ctx.Done():
+		}
 	}
-	message.bytes = max(int64(len(encoded)), leastBytes)
-	if err := p.window.Acquire(ctx, message.bytes); err != nil {
-		return err
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if ctx.Err() == nil {
+		return 0, errorOf(errClosed, p.address)
 	}
-	if p.ctx.Err() != nil {
-		p.window.Release(message.bytes)
-		return errors.New("the publisher is closed")
+	failure := *p.outbox.timeoutOf(message, p.address)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		failure = Error{Node: p.address, Code: codes.Canceled, Message: ctx.Err().Error()}
+	}
+	failure.cause = ctx.Err()
+	if !added {
+		return 0, &failure
+	}
+	p.outbox.finish(message, 0, &failure)
+	return message.id, message.err
+}
+
+func (p *Publisher) newMessage(ctx context.Context, subject string, body []byte, options []PublishOption) (*Pending, error) {
+	request := p.client.keyed(p.client.request(ctx, subject, body, options))
+	// Encode all but the body now, so that an encoding error, such as invalid UTF-8 in the subject, fails only this
+	// message and not the whole stream.
+	body, request.Body = request.Body, nil
+	encoded, err := proto.Marshal(request)
+	request.Body = body
+	bytes := max(int64(len(encoded)+len(body)), leastBytes)
+	return &Pending{request: request, subject: request.Subject, bytes: bytes, publisher: p, answered: make(chan struct{})}, err
+}
+
+// add queues a message. It returns false if the publisher is closed.
+func (p *Publisher) add(message *Pending) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.closed {
+		return false
 	}
 	message.giveUpAt = time.Now().Add(p.client.nodes.timeout)
-	return nil
+	p.unfinished.Add(1)
+	p.outbox.add(message)
+	p.signal()
+	return true
 }
 
-func (p *Publisher) add(message *Pending) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	message.sequence = p.sequence
-	p.sequence++
-	p.enqueue(message)
-}
-
-// resendRejected queues the rejected messages again. The current stream may still be open, because nodes before 1.2 do
-// not end it.
-func (p *Publisher) resendRejected() {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.enqueue(p.rejected...)
-	p.rejected = nil
-}
-
-// enqueue requires the mutex.
-func (p *Publisher) enqueue(messages ...*Pending) {
-	p.unanswered = append(p.unanswered, messages...)
+// signal wakes the sender, now and at the next tick. It requires the mutex.
+func (p *Publisher) signal() {
+	if p.outbox.isEmpty() {
+		return
+	}
 	select {
-	case p.added <- struct{}{}:
+	case p.wake <- struct{}{}:
 	default:
 	}
+	if !p.ticking {
+		p.ticking = true
+		time.AfterFunc(publishTick, p.tick)
+	}
+}
+
+func (p *Publisher) tick() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for o := p.outbox; !o.isEmpty() && time.Now().After(o.oldest().giveUpAt); {
+		o.finish(o.oldest(), 0, o.timeoutOf(o.oldest(), p.address))
+	}
+	p.ticking = false
+	p.signal()
+}
+
+// await waits for a signal. It returns false if ctx is done.
+func (p *Publisher) await(ctx context.Context) bool {
+	select {
+	case <-p.wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func (p *Publisher) isIdle() bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.outbox.isEmpty()
 }
 
 // run keeps reopening the stream while there are messages to send.
 func (p *Publisher) run() {
-	p.retries = newRetries(p.client.nodes)
-	for p.awaitUnsent(p.ctx) {
-		node := p.client.nodes.acquire(true)
-		began := time.Now()
-		err := p.publishAt(node)
-		p.client.nodes.release(node)
-		if errors.Is(err, errMoved) {
-			continue
+	for p.await(p.ctx) {
+		p.retries = newRetries(p.client.nodes)
+		for !p.isIdle() {
+			time.Sleep(p.attempt())
 		}
-		failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
-		if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
-			// Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
-			p.retries = newRetries(p.client.nodes)
-		}
-		pause := p.retries.pauseAfter(failure)
-		failFast := p.retries.shouldFailFast()
-		p.requeue(failure, failFast)
-		if failFast {
-			p.retries = newRetries(p.client.nodes)
-		}
-		time.Sleep(pause)
 	}
+}
+
+// attempt runs one stream, and returns how long to wait before the next stream.
+func (p *Publisher) attempt() time.Duration {
+	node := p.client.nodes.acquire(true)
+	began := time.Now()
+	err := p.publishAt(node)
+	p.client.nodes.release(node)
+	if errors.Is(err, errMoved) || (p.isIdle() && !errors.Is(err, errSilent)) {
+		return 0
+	}
+	failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
+	if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
+		// Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
+		p.retries = newRetries(p.client.nodes)
+	}
+	pause := p.retries.pauseAfter(failure)
+	failFast := p.retries.shouldFailFast()
+	if failFast {
+		p.retries, pause = newRetries(p.client.nodes), 0
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.outbox.blame(failure, p.accepted, failFast)
+	return pause
 }
 
 // publishAt sends all unacknowledged and new messages to a node until the stream breaks, and returns the reason.
 func (p *Publisher) publishAt(node *node) error {
-	ctx, cancel := context.WithCancelCause(p.ctx)
+	ctx, cancel := context.WithCancelCause(metadata.AppendToOutgoingContext(p.ctx, "publish-results", "unordered"))
 	p.mutex.Lock()
-	p.unanswered = append(p.unanswered, p.rejected...)
-	p.rejected = nil
-	slices.SortFunc(p.unanswered, func(a, b *Pending) int { return cmp.Compare(a.sequence, b.sequence) })
-	p.largest = 0
-	p.accepted = false
+	p.outbox.rewind()
+	p.address, p.largest, p.accepted, p.waitsUntil = node.address, 0, false, time.Time{}
 	p.silence = time.AfterFunc(p.allowance(), func() { cancel(errSilent) })
 	p.mutex.Unlock()
 	var sender sync.WaitGroup
@@ -237,17 +320,15 @@ func (p *Publisher) publishAt(node *node) error {
 	}
 	cancel(nil)
 	sender.Wait()
-	p.mutex.Lock()
-	p.moving = false
-	p.mutex.Unlock()
 	return err
 }
 
 func (p *Publisher) send(ctx context.Context, stream contract.Broker_PublishStreamClient) {
-	for p.awaitUnsent(ctx) {
-		frame := p.nextFrame()
-		if len(frame.Messages) > 0 && stream.Send(frame) != nil {
-			return // receive returns the reason
+	for open := true; open; {
+		if frame := p.nextFrame(); len(frame.GetMessages()) > 0 {
+			open = stream.Send(frame) == nil // receive returns the reason
+		} else {
+			open = p.await(ctx)
 		}
 	}
 }
@@ -261,62 +342,57 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 		if err != nil {
 			return err
 		}
-		p.client.nodes.report(node, Event{Method: streamMethod, Count: len(response.GetResults())})
-		if err := p.settle(response.GetResults(), node); err != nil {
-			return err
+		p.client.nodes.report(node, Event{Method: streamMethod, Count: len(response.Results)})
+		follows := response.Leader != node.address && p.client.nodes.follow(response.Leader)
+		failure, moves := p.settle(response.Results, follows)
+		if failure != nil {
+			p.client.nodes.report(node, Event{Method: streamMethod, Err: failure})
 		}
-		if p.moves(response.GetLeader(), node) {
+		if moves {
 			return errMoved
 		}
 	}
 }
 
-// moves returns whether the stream can close now: another node is the leader and all responses have arrived. Waiting
-// for the responses preserves message order.
-func (p *Publisher) moves(leader string, node *node) bool {
-	follows := leader != node.address && p.client.nodes.follow(leader)
+// settle applies a response. It returns a failure to report, and whether to continue on another node.
+func (p *Publisher) settle(results []*contract.PublishResult, follows bool) (reported *Error, moves bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.moving = p.moving || follows
-	return p.moving && p.sent == 0
-}
-
-// awaitUnsent waits until there is a message to send. It returns false if ctx is done first.
-func (p *Publisher) awaitUnsent(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		p.mutex.Lock()
-		maySend := !p.moving && len(p.unanswered) > p.sent
-		p.mutex.Unlock()
-		if maySend {
-			return true
+	now := time.Now()
+	p.retries.timeouts, p.accepted, p.outbox.failure = 0, true, nil
+	for _, result := range results {
+		var failure *Error
+		if result.Error != nil {
+			failure = errorOf(status.ErrorProto(result.Error), p.address)
+			if failure.isOutage() && now.Sub(p.failedOverAt) >= failoverInterval {
+				p.failedOverAt, reported, moves = now, failure, true
+			} else if !failure.isOutage() && !moves {
+				reported = failure
+			}
 		}
-		select {
-		case <-p.added:
-		case <-ctx.Done():
-		}
+		p.outbox.settle(result, failure, now)
 	}
-	return false
+	moves = moves || (follows && len(p.outbox.inFlight) == 0)
+	if moves || (follows && now.Sub(p.waitsUntil) >= leaderWaitInterval) {
+		p.waitsUntil = now.Add(leaderWait)
+	}
+	p.watch()
+	p.signal()
+	return reported, moves
 }
 
 func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	frame := &contract.PublishStreamRequest{}
-	if p.moving {
-		return frame
+	now := time.Now()
+	if now.Before(p.waitsUntil) {
+		return nil
 	}
-	bytes := int64(0)
-	for _, message := range p.unanswered[p.sent:] {
-		if bytes+message.bytes > frameBytes && len(frame.Messages) > 0 {
-			break
-		}
-		bytes += message.bytes
-		frame.Messages = append(frame.Messages, message.request)
-	}
+	owesAnswer := len(p.outbox.inFlight) > 0
+	frame, bytes := p.outbox.nextFrame(now)
 	p.largest = max(p.largest, bytes)
-	owesAnswer := p.sent > 0
-	p.sent += len(frame.Messages)
 	if !owesAnswer {
+		p.largest = bytes
 		p.watch()
 	}
 	return frame
@@ -324,83 +400,16 @@ func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 
 // watch restarts the timer that cancels the stream when a response is overdue.
 func (p *Publisher) watch() {
-	if p.sent > 0 {
+	if len(p.outbox.inFlight) > 0 {
 		p.silence.Reset(p.allowance())
 	} else {
 		p.silence.Stop()
 	}
 }
 
-// allowance returns how long to wait for the next response. The wait may exceed the normal attempt timeout, but only
-// until the oldest message's deadline.
+// allowance returns how long to wait for the next response.
 func (p *Publisher) allowance() time.Duration {
-	usual := min(attemptTimeout, p.client.nodes.timeout)
-	return max(usual, min(p.retries.allowance(p.largest), time.Until(p.unanswered[0].giveUpAt)))
-}
-
-// settle completes the oldest messages with the responses, in order. If a message fails but might succeed on another
-// node, it keeps its queue position and settle returns the error.
-func (p *Publisher) settle(results []*contract.PublishResult, node *node) error {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.retries.timeouts = 0
-	p.accepted = true
-	var outage error
-	var elsewhere []*Pending
-	for i, result := range results {
-		message := p.unanswered[i]
-		if result.GetError() == nil {
-			p.answer(message, result.GetId(), nil)
-			continue
-		}
-		err := status.ErrorProto(result.GetError())
-		failure := errorOf(err, node.address)
-		switch {
-		case failure.isOutage():
-			outage = err
-			elsewhere = append(elsewhere, message)
-		case failure.isTransient() && !message.isOverdue():
-			if len(p.rejected) == 0 {
-				time.AfterFunc(failure.RetryAfter, p.resendRejected)
-			}
-			p.rejected = append(p.rejected, message)
-		default:
-			p.answer(message, 0, failure)
-		}
-	}
-	p.unanswered = slices.Replace(p.unanswered, 0, len(results), elsewhere...)
-	p.sent -= len(results) - len(elsewhere)
-	p.watch()
-	return outage
-}
-
-// requeue returns all in-flight messages to the queue, except those that have failed.
-func (p *Publisher) requeue(failure *Error, failFast bool) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.sent = 0
-	if failure.Code == codes.Unauthenticated && !p.accepted {
-		// The current credential was rejected. An accepted stream's credential may have been replaced since.
-		failFast = true
-	} else if !failure.isTransient() && len(p.unanswered) > 0 {
-		// Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
-		// earlier frames before rejecting a frame.
-		p.answer(p.unanswered[0], 0, failure)
-		p.unanswered = slices.Delete(p.unanswered, 0, 1)
-		return
-	}
-	p.unanswered = slices.DeleteFunc(p.unanswered, func(message *Pending) bool {
-		overdue := failFast || message.isOverdue()
-		if overdue {
-			p.answer(message, 0, failure)
-		}
-		return overdue
-	})
-}
-
-func (p *Publisher) answer(message *Pending, id int64, err error) {
-	message.answer(id, err)
-	p.window.Release(message.bytes)
+	return min(p.retries.allowance(p.largest), p.client.nodes.timeout)
 }
 
 // ID waits for the response and returns the message's ID. On success, a majority of replicas have persisted the
@@ -410,7 +419,7 @@ func (m *Pending) ID(ctx context.Context) (int64, error) {
 	select {
 	case <-m.answered:
 		if m.err != nil {
-			m.failures.read(m)
+			m.publisher.failures.read(m)
 		}
 		return m.id, m.err
 	case <-ctx.Done():
@@ -419,11 +428,17 @@ func (m *Pending) ID(ctx context.Context) (int64, error) {
 }
 
 func (m *Pending) answer(id int64, err error) {
-	m.id, m.err = id, err
-	if err != nil {
-		m.failures.add(m)
+	m.request, m.id, m.err = nil, id, err
+	if err != nil && !m.isBorrowed {
+		m.publisher.failures.add(m)
 	}
 	close(m.answered)
+	if m.element != nil {
+		m.publisher.unfinished.Done()
+		if !m.isBorrowed {
+			m.publisher.window.Release(m.bytes)
+		}
+	}
 }
 
-func (m *Pending) isOverdue() bool { return time.Now().After(m.giveUpAt) }
+func (m *Pending) isFinished() bool { return m.request == nil }

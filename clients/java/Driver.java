@@ -73,6 +73,19 @@ final class Driver {
       case "consume" ->
           consume(words[1], Integer.parseInt(words[2]), millis(words[3]), millis(words[4]));
       case "forget" -> forget(words[1], Integer.parseInt(words[2]), words[3]);
+      case "fire" -> {
+        for (int body = 1; body <= Integer.parseInt(words[2]); body++) {
+          client.publish(words[1], ByteString.copyFromUtf8("" + body));
+        }
+      }
+      case "start" -> {
+        ByteString body = ByteString.copyFrom(new byte[Integer.parseInt(words[3])]);
+        for (int i = 0; i < Integer.parseInt(words[2]); i++) {
+          client
+              .publish(words[1], body)
+              .whenComplete((id, e) -> say("finished", words[1], e == null));
+        }
+      }
       case "ungroup" -> client.groups().delete(words[1]).join();
       case "unsubscribe" -> {
         subscriber.interrupt();

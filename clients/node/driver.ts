@@ -140,6 +140,19 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
       ? publisher.flush()
       : (ending === "close" ? publisher : client).close());
   },
+  async fire(subject, count) {
+    for (let body = 1; body <= Number(count); body++) {
+      void client.publish(subject, String(body));
+    }
+  },
+  async start(subject, count, bytes) {
+    for (let i = 0; i < Number(count); i++) {
+      client.publish(subject, new Uint8Array(Number(bytes))).then(
+        () => say("finished", subject, true),
+        () => say("finished", subject, false),
+      );
+    }
+  },
   async awkward(subject) {
     const headers = [
       new Map([["h", "v"]]),

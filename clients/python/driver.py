@@ -159,6 +159,10 @@ class Driver:
                 await result(
                     {"flush": publisher.flush, "close": publisher.close, "client": self.client.close}[rest[1]]()
                 )
+            case "fire":
+                self.fire(subject, map(str, range(1, int(rest[0]) + 1)))
+            case "start":
+                self.start(subject, int(rest[0]), bytes(int(rest[1])))
             case "awkward":
                 return await self.awkward(subject)
             case "trap":
@@ -222,6 +226,23 @@ class Driver:
                 return await asyncio.gather(*[await publisher.publish(subject, str(body)) for body in bodies])
         with self.client.publisher() as blocking:
             return [answer.result() for answer in [blocking.publish(subject, str(body)) for body in bodies]]
+
+    def fire(self, subject: str, bodies: Iterable[str]) -> None:
+        if isinstance(self.client, Client):
+            self.fired = [asyncio.create_task(self.client.publish(subject, body)) for body in bodies]
+        else:
+            publisher = self.client.publisher()  # BlockingClient.publish blocks, and threads have no order
+            for body in bodies:
+                publisher.publish(subject, body)
+
+    def start(self, subject: str, count: int, body: bytes) -> None:
+        threads = ThreadPoolExecutor(count)
+        for _ in range(count):
+            (
+                asyncio.create_task(self.client.publish(subject, body))
+                if isinstance(self.client, Client)
+                else threads.submit(self.client.publish, subject, body)
+            ).add_done_callback(lambda call: say("finished", subject, call.exception() is None))
 
     async def awkward(self, subject: str) -> str:
         refused: list[Any] = [(None, {}), (bytearray(1), {}), ("\ud800", {}), ("", {"idempotency_key": 0})]

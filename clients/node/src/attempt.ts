@@ -61,9 +61,10 @@ export class Attempt {
   async open<I extends DescMessage, O extends DescMessage>(
     method: DescMethodStreaming<I, O>,
     requests: AsyncIterable<MessageInitShape<I>>,
+    headers?: Record<string, string>,
   ): Promise<() => Promise<MessageShape<O>>> {
     const response = await this.run(() =>
-      this.node.transport.stream(method, this.signal, undefined, undefined, requests),
+      this.node.transport.stream(method, this.signal, undefined, headers, requests),
     );
     const frames = response.message[Symbol.asyncIterator]();
     return async () => {
@@ -102,6 +103,6 @@ export class Attempt {
   }
 
   private abort(code: Code, text: string): void {
-    this.controller.abort(new BrokerError(this.node.address, new ConnectError(text, code)));
+    this.controller.abort(BrokerError.local(this.node.address, code, text));
   }
 }

@@ -34,7 +34,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   const bytes = toBinary(method.input, create(method.input, request)).length;
   const retries = new Retries(nodes, pollMillis);
   for (;;) {
-    const node = method.name === "Publish" ? nodes.toPublishAt : nodes.current;
+    const node = nodes.current;
     const attempt = new Attempt(nodes, node, method, signal);
     let final = false;
     let failure: BrokerError;

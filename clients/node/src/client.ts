@@ -32,8 +32,8 @@ export abstract class CommonClient {
   }
 
   /**
-   * Drains the workers and closes the publishers, then cancels all calls and closes all connections. Rejects only with
-   * a publisher's unread failures. A handler must not await it.
+   * Drains the workers and flushes the publish streams, then cancels all calls and closes all connections. Rejects only
+   * with a publisher's unread failures. A handler must not await it.
    */
   async close(): Promise<void> {
     while (this.workers.size > 0) {
@@ -53,17 +53,15 @@ export abstract class CommonClient {
    * Publishes one message and resolves to its ID once a majority of replicas have persisted it. Retries, failing over
    * between nodes, until the timeout expires. If `mayHaveHappened` is true for the error, the message may or may not
    * have been published; it is safe to retry with the same idempotency key.
+   *
+   * In Node.js, all calls share one stream, and a subject's messages are stored in call order. In a browser, await each
+   * call to preserve the order.
    */
-  async publish(
+  abstract publish(
     subject: string,
     body: Uint8Array | string,
-    options: PublishOptions & CallOptions = {},
-  ): Promise<number> {
-    const request = this.requests.build(subject, body, options);
-    const { id, leader } = await call(this.nodes, Broker.method.publish, request, options);
-    this.nodes.follow(leader);
-    return numberOf(id);
-  }
+    options?: PublishOptions & CallOptions,
+  ): Promise<number>;
 
   /** Resolves to one message. A message is visible on every node once its publish has completed. */
   async fetch(subject: string, id: number, options: CallOptions = {}): Promise<Message> {

@@ -52,6 +52,11 @@ export class BrokerError extends Error {
     );
   }
 
+  /** Returns an error that the client has detected itself. */
+  static local(node: string, code: Code, text: string): BrokerError {
+    return new BrokerError(node, new ConnectError(text, code));
+  }
+
   /** Converts the status of a rejected message on a stream to a BrokerError. */
   static refusal(status: Status, node: string): BrokerError {
     const error = new ConnectError(status.message, status.code);

@@ -7,7 +7,13 @@ import type { Handler } from "./delivery.js";
 import { Groups } from "./groups.js";
 import { rotatingLookup } from "./lookup.js";
 import type { Node } from "./nodes.js";
-import type { ClientOptions, ConsumeOptions, ReceiveOptions } from "./options.js";
+import type {
+  CallOptions,
+  ClientOptions,
+  ConsumeOptions,
+  PublishOptions,
+  ReceiveOptions,
+} from "./options.js";
 import { Publisher } from "./publisher.js";
 import { pull, type ReceivedMessage } from "./received.js";
 import { Retention } from "./retention.js";
@@ -49,10 +55,19 @@ export class Client extends CommonClient {
   readonly subjects = new Subjects(this.nodes);
   readonly groups = new Groups(this.nodes);
   readonly retention = new Retention(this.nodes);
+  private readonly shared = this.publisher();
 
   /** @param addresses host:port of each node */
   constructor(addresses: readonly string[], options: ClientOptions & { readonly tls?: Tls } = {}) {
     super(addresses, options, (address, interceptors) => node(address, interceptors, options.tls));
+  }
+
+  async publish(
+    subject: string,
+    body: Uint8Array | string,
+    options: PublishOptions & CallOptions = {},
+  ): Promise<number> {
+    return this.shared.call(this.requests.build(subject, body, options), options.signal);
   }
 
   /**
@@ -107,6 +122,8 @@ class Sessions extends Http2SessionManager {
   override async request(...request: Parameters<Http2SessionManager["request"]>) {
     const stream = await super.request(...request);
     stream.session?.off("error", reportedByCalls).on("error", reportedByCalls);
+    // An idle publish stream must not keep the process alive. Whatever awaits a response has a timer that does.
+    stream.session?.unref();
     return stream;
   }
 }

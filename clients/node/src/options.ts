@@ -17,7 +17,7 @@ export interface ClientOptions {
  * A call attempt, a received stream frame, or a stream failure. A rejected settlement is reported as a failed Settle.
  */
 export interface ClientEvent {
-  /** The RPC method name, such as Publish. */
+  /** The RPC method name, such as Fetch. */
   readonly method: string;
   /** The address that was called. */
   readonly node: string;

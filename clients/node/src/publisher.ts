@@ -5,15 +5,15 @@ import {
   Broker,
   type PublishRequest,
   PublishRequestSchema,
-  type PublishResult,
+  type PublishStreamResponse,
 } from "./contract/broker_pb.js";
 import { BrokerError } from "./errors.js";
 import { Receipt, UnreadFailures } from "./failures.js";
-import { numberOf } from "./message.js";
-import type { Node, Nodes } from "./nodes.js";
+import type { Nodes } from "./nodes.js";
 import type { PublishOptions } from "./options.js";
+import { type Frame, Outbox } from "./outbox.js";
 import type { Requests } from "./requests.js";
-import { ATTEMPT_MILLIS, LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
+import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
 /**
  * Limits the total size of in-flight messages. It is also the client-side size limit for one
@@ -21,8 +21,8 @@ import { ATTEMPT_MILLIS, LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.
  */
 const WINDOW_BYTES = 10 << 20;
 
-/** Limits the total message size per frame. A larger message gets its own frame. */
-const FRAME_BYTES = 512 << 10;
+/** Limits the total size of unfinished `Client.publish` calls, which cannot block their caller. */
+const BACKLOG_BYTES = 256 << 20;
 
 /**
  * The minimum size charged per message against the byte limits. This caps the number of messages at
@@ -30,17 +30,22 @@ const FRAME_BYTES = 512 << 10;
  */
 const LEAST_BYTES = 2 << 10;
 
-interface Pending {
-  readonly request: PublishRequest;
-  readonly sequence: number;
-  readonly bytes: number;
-  readonly giveUpAt: number;
-  readonly resolve: (id: number) => void;
-  readonly reject: (failure: BrokerError) => void;
-}
+/** How often a publisher with unfinished messages checks their deadlines and retry delays. */
+const TICK_MILLIS = 20;
 
-function isOverdue(message: Pending): boolean {
-  return performance.now() > message.giveUpAt;
+/** Limits how often an unavailable shard makes a publisher try another node. */
+const FAILOVER_INTERVAL_MILLIS = 2_000;
+
+/**
+ * To switch to the leader without resending, a publisher stops sending until all results have
+ * arrived. These values limit how long and how often it waits.
+ */
+const LEADER_WAIT_MILLIS = 500;
+const LEADER_WAIT_INTERVAL_MILLIS = 10_000;
+
+function bytesOf(request: PublishRequest): number {
+  const withoutBody = toBinary(PublishRequestSchema, { ...request, body: new Uint8Array() });
+  return Math.max(withoutBody.length + request.body.length, LEAST_BYTES);
 }
 
 /**
@@ -52,32 +57,22 @@ function isOverdue(message: Pending): boolean {
  *     console.log(await id);
  *
  * Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
- * with TOO_MANY_PENDING). A message that times out does not affect later messages.
+ * with QUOTA_EXCEEDED). A message that times out does not affect later messages.
  */
 export class Publisher {
-  /** The in-flight messages in send order; responses arrive in the same order. */
-  private unanswered: Pending[] = [];
-  /**
-   * The temporarily rejected messages. The node also rejects later messages on their subjects, and
-   * ends the stream after the retry delay.
-   */
-  private readonly rejected: Pending[] = [];
-  private sequence = 0;
-  /** The number of in-flight messages sent on the current stream. */
-  private sent = 0;
+  private readonly outbox = new Outbox();
   private attempt: Attempt | undefined;
   private retries: Retries;
-  /** The size of the largest frame sent on the current stream. */
+  /** The size of the largest frame since the stream was last idle. */
   private largestBytes = 0;
-  private onAdded = () => {};
-  /**
-   * Whether the stream should close after its last response, so that the publisher can switch to
-   * the leader.
-   */
-  private moving = false;
+  private wake = () => {};
+  private ticker: ReturnType<typeof setTimeout> | undefined;
+  private failedOverAt = -Infinity;
+  private waitsUntil = -Infinity;
   /** Whether the current stream has received a response. */
   private accepted = false;
   private running = false;
+  private closing = false;
   private closed = false;
   private readonly failures = new UnreadFailures();
 
@@ -109,6 +104,7 @@ export class Publisher {
 
   /** Flushes the publisher and closes the stream, even if flushing rejects. */
   async close(): Promise<void> {
+    this.closing = true;
     await this.take(WINDOW_BYTES);
     this.closed = true;
     this.attempt?.end();
@@ -128,22 +124,42 @@ export class Publisher {
     options: PublishOptions = {},
   ): Promise<{ readonly id: Promise<number> }> {
     const request = this.requests.build(subject, body, options);
-    const size = toBinary(PublishRequestSchema, request).length;
-    if (size > WINDOW_BYTES) {
-      throw new RangeError(`the message has ${size} bytes, more than any node accepts`);
+    const bytes = bytesOf(request);
+    if (bytes > WINDOW_BYTES) {
+      throw new RangeError(`the message has ${bytes} bytes, more than any node accepts`);
     }
-    const bytes = Math.max(size, LEAST_BYTES);
     await this.take(bytes);
     if (this.closed) {
       this.free(bytes);
       throw new Error("the publisher is closed");
     }
-    const id = new Receipt((resolve, reject) => {
-      const giveUpAt = performance.now() + this.nodes.timeoutMillis;
-      this.add([{ request, sequence: this.sequence++, bytes, giveUpAt, resolve, reject }]);
-    });
+    const id = new Receipt((resolve, reject) => this.add(request, bytes, resolve, reject));
     this.failures.watch(id);
     return { id };
+  }
+
+  /**
+   * Implements `Client.publish`. It bypasses the window, which a paused subject could fill.
+   * @internal
+   */
+  call(request: PublishRequest, signal: AbortSignal | undefined): Promise<number> {
+    signal?.throwIfAborted();
+    if (this.closing) {
+      throw BrokerError.local(this.address, Code.Canceled, "the client is closed");
+    }
+    const bytes = bytesOf(request);
+    if (this.takenBytes + bytes > BACKLOG_BYTES) {
+      const text =
+        `unfinished publishes would total ${this.takenBytes + bytes} bytes, the limit is ${BACKLOG_BYTES}; ` +
+        "await earlier publishes, or use client.publisher()";
+      throw BrokerError.local(this.address, Code.ResourceExhausted, text);
+    }
+    this.takenBytes += bytes;
+    return new Promise((resolve, reject) => this.add(request, bytes, resolve, reject, signal));
+  }
+
+  private get address(): string {
+    return (this.attempt?.node ?? this.nodes.current).address;
   }
 
   private take(bytes: number): Promise<void> {
@@ -161,23 +177,49 @@ export class Publisher {
     this.onFreed();
   }
 
-  private add(messages: readonly Pending[]): void {
-    this.unanswered.push(...messages);
-    if (this.running) {
-      this.onAdded();
-    } else {
+  private add(
+    request: PublishRequest,
+    bytes: number,
+    resolve: (id: number) => void,
+    reject: (failure: unknown) => void,
+    signal?: AbortSignal,
+  ): void {
+    const giveUpAt = performance.now() + this.nodes.timeoutMillis;
+    const message = this.outbox.add(request, bytes, giveUpAt, (result) => {
+      signal?.removeEventListener("abort", withdraw);
+      this.free(bytes);
+      typeof result === "number" ? resolve(result) : reject(result);
+    });
+    const withdraw = () => {
+      reject(signal?.reason);
+      this.outbox.finish(message, 0);
+    };
+    signal?.addEventListener("abort", withdraw);
+    this.notify();
+    if (!this.running) {
       void this.run();
     }
   }
 
-  /** Keeps reopening the stream until it fails with no messages in flight. */
+  /** Wakes the writer, now and at the next tick. */
+  private notify(): void {
+    if (this.outbox.pending.size > 0) {
+      this.wake();
+      this.ticker ??= setTimeout(() => {
+        this.outbox.expire(performance.now(), this.address);
+        this.ticker = undefined;
+        this.notify();
+      }, TICK_MILLIS);
+    }
+  }
+
+  /** Keeps reopening the stream while there are messages to send. */
   private async run(): Promise<void> {
     this.running = true;
     this.retries = new Retries(this.nodes);
-    while (this.unanswered.length > 0) {
-      const node = this.nodes.toPublishAt;
+    while (this.outbox.pending.size > 0) {
       const began = performance.now();
-      const failure = await this.publishAt(node);
+      const failure = await this.stream();
       if (failure === undefined) {
         continue;
       }
@@ -191,48 +233,43 @@ export class Publisher {
         this.retries = new Retries(this.nodes);
       }
       const millis = this.retries.pauseAfter(failure);
-      this.requeue(failure, this.retries.shouldFailFast);
       if (this.retries.shouldFailFast) {
-        this.retries = new Retries(this.nodes);
+        this.outbox.failAll(failure);
+      } else {
+        this.outbox.blame(failure, this.accepted);
+        await pause(millis);
       }
-      await pause(millis);
     }
     this.running = false;
   }
 
   /**
    * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to
-   * the error. Resolves to undefined if the publisher is switching to the leader or is closed.
+   * the error. Resolves to undefined if the publisher is switching nodes or is idle.
    */
-  private async publishAt(node: Node): Promise<BrokerError | undefined> {
-    const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
+  private async stream(): Promise<BrokerError | undefined> {
+    const method = Broker.method.publishStream;
+    const attempt = (this.attempt = new Attempt(this.nodes, this.nodes.toPublishAt, method));
     try {
-      this.unanswered.push(...this.rejected.splice(0));
-      this.unanswered.sort((a, b) => a.sequence - b.sequence);
+      this.outbox.rewind();
       this.largestBytes = 0;
       this.accepted = false;
+      this.waitsUntil = -Infinity;
       this.watch(true);
-      const next = await attempt.open(Broker.method.publishStream, this.frames(attempt.signal));
-      for (;;) {
-        const { results, leader } = await next();
-        attempt.report(results.length);
-        const outage = this.settle(results, node);
-        if (outage !== undefined) {
-          return attempt.failed(outage);
-        }
-        this.moving ||= leader !== node.address && this.nodes.follow(leader);
-        // To preserve ordering, switch to the leader only after this node has responded to every
-        // message.
-        if (this.moving && this.sent === 0) {
-          return undefined;
-        }
+      await attempt.run(() => attempt.node.connect()); // until then, messages can be withdrawn
+      const headers = { "publish-results": "unordered" };
+      const next = await attempt.open(method, this.frames(attempt.signal), headers);
+      while (!this.settle(await next(), attempt)) {
+        this.watch();
+        this.notify();
       }
+      return undefined;
     } catch (cause) {
-      return this.closed ? undefined : attempt.failed(cause);
+      const isIdle = this.outbox.pending.size === 0 && !attempt.signal.aborted;
+      return this.closed || isIdle ? undefined : attempt.failed(cause);
     } finally {
       attempt.end();
-      this.moving = false;
-      this.onAdded();
+      this.wake();
     }
   }
 
@@ -240,106 +277,58 @@ export class Publisher {
    * Yields a frame each time the stream has written the previous frame. Meanwhile, new messages accumulate for the next
    * frame.
    */
-  private async *frames(ended: AbortSignal): AsyncGenerator<{ messages: PublishRequest[] }> {
+  private async *frames(ended: AbortSignal): AsyncGenerator<Frame> {
     while (!ended.aborted) {
-      if (this.moving || this.sent === this.unanswered.length) {
-        await new Promise<void>((resolve) => (this.onAdded = resolve));
+      const frame = performance.now() < this.waitsUntil ? undefined : this.nextFrame();
+      if (frame?.bytes) {
+        yield frame;
       } else {
-        yield { messages: this.nextFrame() };
+        await new Promise<void>((resolve) => (this.wake = resolve));
       }
     }
   }
 
-  private nextFrame(): PublishRequest[] {
-    const messages: PublishRequest[] = [];
-    let bytes = 0;
-    for (let next = this.sent; next < this.unanswered.length; next++) {
-      const message = this.unanswered[next]!;
-      if (bytes + message.bytes > FRAME_BYTES && messages.length > 0) {
-        break;
-      }
-      bytes += message.bytes;
-      messages.push(message.request);
-    }
-    this.largestBytes = Math.max(this.largestBytes, bytes);
-    const owesAnswer = this.sent > 0;
-    this.sent += messages.length;
+  private nextFrame(): Frame {
+    const owesAnswer = this.outbox.inFlight.size > 0;
+    const frame = this.outbox.nextFrame(performance.now());
+    this.largestBytes = Math.max(owesAnswer ? this.largestBytes : 0, frame.bytes);
     if (!owesAnswer) {
       this.watch();
     }
-    return messages;
+    return frame;
   }
 
   /** Restarts the timer that cancels the stream when a response is overdue. */
-  private watch(owesAnswer = this.sent > 0): void {
-    this.attempt?.limit(owesAnswer ? this.allowanceMillis() : undefined);
+  private watch(owesAnswer = this.outbox.inFlight.size > 0): void {
+    const millis = this.retries.allowanceMillis(this.largestBytes);
+    this.attempt?.limit(owesAnswer ? Math.min(millis, this.nodes.timeoutMillis) : undefined);
   }
 
-  /**
-   * Returns how long to wait for the next response. The wait may exceed the normal attempt timeout,
-   * but only until the oldest message's deadline.
-   */
-  private allowanceMillis(): number {
-    const usual = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);
-    const left = this.unanswered[0]!.giveUpAt - performance.now();
-    return Math.max(usual, Math.min(this.retries.allowanceMillis(this.largestBytes), left));
-  }
-
-  /**
-   * Completes the oldest messages with the responses, in order. If a message fails but might
-   * succeed on another node, it keeps its queue position and the error is returned.
-   */
-  private settle(results: readonly PublishResult[], node: Node): BrokerError | undefined {
+  /** Applies a response, and returns whether to continue on another node. */
+  private settle({ results, leader }: PublishStreamResponse, attempt: Attempt): boolean {
+    attempt.report(results.length);
     this.retries.timeouts = 0;
     this.accepted = true;
-    const answered = this.unanswered.splice(0, results.length);
-    const elsewhere: Pending[] = [];
-    let outage: BrokerError | undefined;
-    for (const [i, message] of answered.entries()) {
-      const { id, error } = results[i]!;
-      if (error === undefined) {
-        this.free(message.bytes);
-        message.resolve(numberOf(id));
-        continue;
-      }
-      const failure = BrokerError.refusal(error, node.address);
-      if (failure.isOutage) {
+    this.outbox.failure = undefined;
+    const now = performance.now();
+    let outage, rejection;
+    for (const result of results) {
+      const failure = result.error && BrokerError.refusal(result.error, this.address);
+      this.outbox.settle(result, failure, now);
+      if (!failure?.isOutage) {
+        rejection ??= failure;
+      } else if (now - this.failedOverAt >= FAILOVER_INTERVAL_MILLIS) {
+        this.failedOverAt = now;
         outage = failure;
-        elsewhere.push(message);
-      } else if (failure.isTransient && !isOverdue(message)) {
-        if (this.rejected.push(message) === 1) {
-          // Nodes before 1.2 do not end the stream, so do not wait for the next stream.
-          setTimeout(() => this.add(this.rejected.splice(0)), failure.retryAfterMillis);
-        }
-      } else {
-        this.fail(message, failure);
       }
     }
-    this.unanswered.unshift(...elsewhere);
-    this.sent -= results.length - elsewhere.length;
-    this.watch();
-    return outage;
-  }
-
-  /** Requeues all in-flight messages, except those that have failed. */
-  private requeue(failure: BrokerError, failFast: boolean): void {
-    this.sent = 0;
-    if (failure.code === Code.Unauthenticated && !this.accepted) {
-      // The current credential was rejected. An accepted stream's credential may have been replaced since.
-      this.unanswered.splice(0).forEach((message) => this.fail(message, failure));
-      return;
+    if (outage ?? rejection) {
+      attempt.report(0, outage ?? rejection);
     }
-    // A node rejects a whole frame only after responding to the earlier frames, so the first in-flight message is in
-    // the rejected frame.
-    const failed = failure.isTransient
-      ? this.unanswered.filter((message) => failFast || isOverdue(message))
-      : this.unanswered.slice(0, 1);
-    this.unanswered = this.unanswered.filter((message) => !failed.includes(message));
-    failed.forEach((message) => this.fail(message, failure));
-  }
-
-  private fail(message: Pending, failure: BrokerError): void {
-    this.free(message.bytes);
-    message.reject(failure);
+    const follows = leader !== this.address && this.nodes.follow(leader);
+    if (follows && now - this.waitsUntil >= LEADER_WAIT_INTERVAL_MILLIS) {
+      this.waitsUntil = now + LEADER_WAIT_MILLIS;
+    }
+    return outage !== undefined || (follows && this.outbox.inFlight.size === 0);
   }
 }

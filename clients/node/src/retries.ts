@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import type { BrokerError } from "./errors.js";
 import type { Nodes } from "./nodes.js";
 
-const FIRST_PAUSE_MILLIS = 100;
+export const FIRST_PAUSE_MILLIS = 100;
 export const LONGEST_PAUSE_MILLIS = 1_000;
 
 /**

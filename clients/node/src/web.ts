@@ -1,9 +1,12 @@
 import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { call } from "./calls.js";
 import { CommonClient } from "./client.js";
+import { Broker } from "./contract/broker_pb.js";
 import type { Handler } from "./delivery.js";
+import { numberOf } from "./message.js";
 import type { Node } from "./nodes.js";
-import type { ClientOptions, ConsumeOptions } from "./options.js";
+import type { CallOptions, ClientOptions, ConsumeOptions, PublishOptions } from "./options.js";
 import { ReceiveWorker } from "./receive.js";
 
 export { Code } from "@connectrpc/connect";
@@ -22,6 +25,15 @@ export class Client extends CommonClient {
   /** @param urls the URL of each Envoy, for example https://broker.example:8443 */
   constructor(urls: readonly string[], options: ClientOptions = {}) {
     super(urls, options, envoy);
+  }
+
+  async publish(
+    subject: string,
+    body: Uint8Array | string,
+    options: PublishOptions & CallOptions = {},
+  ): Promise<number> {
+    const request = this.requests.build(subject, body, options);
+    return numberOf((await call(this.nodes, Broker.method.publish, request, options)).id);
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {

@@ -1,8 +1,10 @@
 // Unit tests, which need no broker. They run against the output of `clients/build node`.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { ConnectError } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { Batches } from "../dist/batches.js";
@@ -30,7 +32,7 @@ async function connect(t, methods) {
 
 for (const [token, code, failures] of [
   ["invalid", Code.Unauthenticated, 10],
-  ["revoked", Code.Unauthenticated, 1],
+  ["revoked", Code.Unauthenticated, 0],
   ["expired", Code.Unavailable, 0],
 ]) {
   test(`${failures} of 10 messages fail if the first stream's token is ${token}`, async (t) => {
@@ -57,6 +59,42 @@ for (const [token, code, failures] of [
     assert.equal(results.filter(({ status }) => status === "rejected").length, failures);
   });
 }
+
+test("a process exits once its unawaited publishes are finished, and fails if they failed", async (t) => {
+  const stored = [];
+  const { nodes } = await connect(t, {
+    async *publishStream(requests) {
+      for await (const { messages } of requests) {
+        yield { results: messages.map(({ subject }) => ({ id: BigInt(stored.push(subject)) })) };
+      }
+    },
+  });
+  const program = `import("${new URL("../dist/index.js", import.meta.url)}").then(({ Client }) => {
+    const client = new Client([process.argv[1]]);
+    ["a", "b"].forEach((subject) => client.publish(subject, ""));
+  })`;
+  const run = (address) =>
+    promisify(execFile)(process.execPath, ["-e", program, address], { timeout: 60_000 });
+
+  await run(nodes.current.address);
+
+  assert.deepEqual(stored, ["a", "b"]);
+  await assert.rejects(run(NOBODY[0]), { code: 1, stderr: /UNAVAILABLE/ });
+});
+
+test("limits unfinished publishes", async () => {
+  const client = new Client(NOBODY);
+  const body = new Uint8Array(8 << 20);
+
+  const results = await Promise.allSettled(
+    Array.from({ length: 32 }, () => client.publish("a", body)),
+  );
+
+  assert.equal(
+    results.findIndex(({ reason }) => /await earlier/.test(reason)),
+    31,
+  );
+});
 
 test("a drain timeout does not hide the worker's failure", async (t) => {
   const client = await connect(t, {

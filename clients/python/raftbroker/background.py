@@ -12,9 +12,9 @@ from concurrent.futures import Future
 from typing import TypeVar
 from weakref import WeakSet
 
+from raftbroker.client import Client
 from raftbroker.fork import is_grpc_running, require_grpc
 from raftbroker.greenlets import require_native_threads
-from raftbroker.nodes import Nodes
 
 _Result = TypeVar("_Result")
 
@@ -26,7 +26,7 @@ class Background:
     """An event loop on a lazily started thread. A forked child gets its own loop."""
 
     def __init__(self) -> None:
-        self.clients: WeakSet[Nodes] = WeakSet()
+        self.clients: WeakSet[Client] = WeakSet()
         self._reset()
 
     def _reset(self) -> None:
@@ -72,7 +72,9 @@ class Background:
         paused: Future[None] = Future()
 
         async def pause() -> None:
-            nodes = [node for client in list(self.clients) for node in client.all]
+            for client in list(self.clients):
+                await client._end_idle_stream()
+            nodes = [node for client in list(self.clients) for node in client._nodes.all]
             if not any(node.calls for node in nodes):
                 for node in nodes:
                     await node.disconnect()

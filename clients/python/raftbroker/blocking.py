@@ -90,7 +90,7 @@ class BlockingClient(_Wrapper[Client]):
 
     def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
         super().__init__(Client(addresses, **options))
-        BACKGROUND.clients.add(self._inner._nodes)
+        BACKGROUND.clients.add(self._inner)
         self.subjects = BlockingSubjects(self._inner.subjects)
         self.groups = BlockingGroups(self._inner.groups)
         self.retention = BlockingRetention(self._inner.retention)

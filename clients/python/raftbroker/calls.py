@@ -41,7 +41,7 @@ async def call(
     encoded = request.SerializeToString()
     retries = Retries(nodes, wait)
     while True:
-        node = nodes.to_publish_at if method == "Publish" else nodes.current
+        node = nodes.current
         began = time.monotonic()
         seconds = min(retries.allowance(len(encoded)), retries.left)
         final = False

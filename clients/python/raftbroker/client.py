@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping, Sequence
-from contextlib import AsyncExitStack, aclosing
+from contextlib import AsyncExitStack, aclosing, suppress
 from datetime import datetime
 from functools import partial
 from typing import Self, Unpack, overload
 
+import grpc
+
 from raftbroker.calls import batches, call
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.delivery import Delivery
+from raftbroker.errors import BrokerError
 from raftbroker.failures import preserving
+from raftbroker.fork import require_grpc
 from raftbroker.greenlets import require_native_threads
 from raftbroker.groups import Groups
 from raftbroker.message import Message, Reach, Start, messages_of
@@ -53,6 +57,9 @@ class Client:
         self.retention = Retention(self._nodes)
         self._workers: set[Worker] = set()
         self._publishers: set[Publisher] = set()
+        # Carries the messages of `publish`.
+        self._publisher: Publisher | None = None
+        self._closing = False
 
     def __reduce__(self) -> tuple[object, ...]:
         return partial(type(self), **self._nodes.options), (self._nodes.addresses,)
@@ -65,8 +72,8 @@ class Client:
             await self.close()
 
     async def close(self) -> None:
-        """Drains the workers and closes the publishers, then cancels all calls and closes all connections. Raises a
-        publisher's unread failures like `Publisher.close`."""
+        """Drains the workers and waits for all publishes, then cancels the other calls and closes all connections.
+        Raises a publisher's unread failures, and the failures of the `publish` calls that it waited for."""
         try:
             # Skip workers on a different event loop, which were inherited from the parent process in a fork.
             workers = [worker for worker in self._workers if worker.loop is asyncio.get_running_loop()]
@@ -74,6 +81,8 @@ class Client:
                 worker.drain()
             if workers:
                 await asyncio.wait([worker.task for worker in workers])
+            await asyncio.sleep(0)  # lets tasks that were just created call `publish`
+            self._closing = True
             async with AsyncExitStack() as publishers:
                 for publisher in self._publishers:
                     if publisher._task.get_loop() is asyncio.get_running_loop():
@@ -84,18 +93,34 @@ class Client:
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> int:
         """Publishes one message and returns its ID once a majority of replicas have persisted it. Retries, failing over
         between nodes, until the timeout expires. If `may_have_happened` is true for the error, the message may or may
-        not have been published; it is safe to retry with the same idempotency key."""
+        not have been published; it is safe to retry with the same idempotency key.
+
+        Concurrent calls share one stream, and a subject's messages are stored in the order in which the calls start."""
         request = self._requests.build(subject, body, options)
-        response = await call(self._nodes, _BROKER + "Publish", request, broker.PublishResponse)
-        self._nodes.follow(response.leader)
-        return response.id
+        require_grpc()
+        if self._closing or self._nodes.closed:
+            raise BrokerError(self._nodes.current.address, grpc.StatusCode.CANCELLED, "the client is closed")
+        if self._publisher is None or self._publisher._task.done():
+            self._publisher = self.publisher()
+        return await self._publisher._call(request)
+
+    async def _end_idle_stream(self) -> None:
+        if (publisher := self._publisher) and not publisher._outbox.pending:
+            self._publisher = None
+            await publisher.close()
+
+    def __del__(self) -> None:
+        """Ends the publish stream, which would keep the connection of an unclosed client open."""
+        if publisher := getattr(self, "_publisher", None):
+            with suppress(RuntimeError):  # the loop is closed
+                publisher._task.get_loop().call_soon_threadsafe(publisher._task.cancel)
 
     def publisher(self) -> Publisher:
         """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
         client."""
         publisher = Publisher(self._nodes, self._requests)
-        self._publishers.add(publisher)
-        publisher._task.add_done_callback(lambda _: self._publishers.remove(publisher))
+        (publishers := self._publishers).add(publisher)
+        publisher._task.add_done_callback(lambda _: publishers.remove(publisher))
         return publisher
 
     async def fetch(self, subject: str, id: int) -> Message:

@@ -28,7 +28,7 @@ class Event:
     Settle."""
 
     method: str
-    """The RPC method name, such as Publish."""
+    """The RPC method name, such as Fetch."""
     node: str
     """The address that was called."""
     count: int = 0

@@ -3,34 +3,46 @@
 from __future__ import annotations
 
 import asyncio
+import copy
+import math
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from dataclasses import dataclass
-from itertools import count, islice
+from itertools import count
 from typing import Self, Unpack
 
 import grpc
 
-from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, PublishStreamRequest, PublishStreamResponse
+from raftbroker.contract.broker_pb2 import PublishRequest, PublishStreamRequest, PublishStreamResponse
 from raftbroker.errors import BrokerError
 from raftbroker.failures import Answer, Receipt, UnreadFailures, preserving
 from raftbroker.node import Node
 from raftbroker.nodes import Nodes
 from raftbroker.options import Event, PublishOptions
+from raftbroker.outbox import Outbox, Pending
 from raftbroker.requests import Requests
-from raftbroker.retries import ATTEMPT_TIMEOUT, LONGEST_PAUSE, Retries
+from raftbroker.retries import LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
 """Limits the total size of in-flight messages. It is also the client-side size limit for one message: no node accepts a
 larger message, and sending it could break the stream."""
 
-_FRAME_BYTES = 512 << 10
-"""Limits the total message size per frame. A larger message gets its own frame."""
+_BACKLOG_BYTES = 256 << 20
+"""Limits the total size of unfinished `Client.publish` calls. Making a task wait would not free its message."""
 
 _LEAST_BYTES = 2 << 10
 """The minimum size at which a message is counted. This caps the number of messages at 5,120 in flight and 256 per
 frame."""
+
+_TICK = 0.02
+"""How often a publisher with unfinished messages checks their deadlines and retry delays."""
+
+_FAILOVER_INTERVAL = 2.0
+"""Limits how often an unavailable shard makes a publisher try another node."""
+
+_LEADER_WAIT, _LEADER_WAIT_INTERVAL = 0.5, 10.0
+"""To switch to the leader without resending, a publisher stops sending until all results have arrived. These values
+limit how long and how often it waits."""
 
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
 
@@ -45,28 +57,24 @@ class Publisher:
             id = await answer
 
     Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
-    with TOO_MANY_PENDING). A message that times out does not affect later messages.
+    with QUOTA_EXCEEDED). A message that times out does not affect later messages.
     """
 
     def __init__(self, nodes: Nodes, requests: Requests) -> None:
         self._nodes = nodes
         self._requests = requests
-        # The in-flight messages in send order; responses arrive in the same order.
-        self._unanswered: list[_Pending] = []
-        # The temporarily rejected messages. The node also rejects later messages on their subjects, and ends the stream
-        # after the retry delay.
-        self._rejected: list[_Pending] = []
-        self._sequence = count()
-        # The number of in-flight messages sent on the current stream.
-        self._sent = 0
-        # Whether the stream should close after its last response, so that the publisher can switch to the leader.
-        self._moving = False
+        self._outbox = Outbox(self._answer)
+        self._order = count()
+        self._closing = self._ticking = False
+        # The node of the current or last stream.
+        self._address = nodes.current.address
+        self._failed_over_at = self._waits_until = -math.inf
         # Whether the current stream has received a response.
         self._accepted = False
-        self._added = asyncio.Event()
+        self._wake = asyncio.Event()
         # Cancels the current stream if the node does not respond in time.
         self._silence: asyncio.Timeout
-        # The size of the largest frame sent on the current stream.
+        # The size of the largest frame since the stream was last idle.
         self._largest = 0
         self._retries = Retries(nodes)
         # The number of bytes in use in the in-flight window. Only one caller acquires capacity at a time.
@@ -95,6 +103,7 @@ class Publisher:
 
     async def close(self) -> None:
         """Flushes the publisher and closes the stream, even if flushing raises an error."""
+        self._closing = True
         await self._await_responses()
         self._task.cancel()
         await asyncio.wait([self._task])
@@ -122,8 +131,24 @@ class Publisher:
         if self._task.done() or self._task.cancelling():
             self._free(size)
             raise RuntimeError("the publisher is closed")
-        give_up_at = time.monotonic() + self._nodes.timeout
-        self._add([_Pending(request, next(self._sequence), size, give_up_at, answer, receipt)])
+        self._add(request, size, answer, receipt)
+
+    async def _call(self, request: PublishRequest) -> int:
+        """Publishes a message and waits for its result. It bypasses the window, which a paused subject could fill."""
+        size = max(request.ByteSize(), _LEAST_BYTES)
+        if self._taken + size > _BACKLOG_BYTES:
+            text = (
+                f"unfinished publishes would total {self._taken + size} bytes, the limit is {_BACKLOG_BYTES}; "
+                "await earlier publishes, or use client.publisher()"
+            )
+            raise BrokerError(self._address, grpc.StatusCode.RESOURCE_EXHAUSTED, text)
+        self._taken += size
+        answer: asyncio.Future[int] = asyncio.Future()
+        message = self._add(request, size, answer, None)
+        try:
+            return await answer
+        finally:
+            self._outbox.finish(message, 0)  # withdraws a cancelled message
 
     async def _take(self, size: int) -> None:
         async with self._turn:
@@ -136,169 +161,141 @@ class Publisher:
         self._taken -= size
         self._freed.set()
 
-    def _add(self, messages: Sequence[_Pending]) -> None:
-        self._unanswered += messages
-        self._added.set()
-        if self._task.done():
-            self._abandon()
+    def _add(
+        self, request: PublishRequest, size: int, answer: asyncio.Future[int] | Future[int], receipt: Receipt | None
+    ) -> Pending:
+        give_up_at = time.monotonic() + self._nodes.timeout
+        message = Pending(request, request.subject, next(self._order), size, give_up_at, answer, receipt)
+        self._outbox.add(message)
+        self._signal()
+        return message
 
-    def _resend_rejected(self) -> None:
-        """Queues the rejected messages again. The current stream may still be open, because nodes before 1.2 do not
-        end it."""
-        rejected, self._rejected = self._rejected, []
-        self._add(rejected)
+    def _signal(self) -> None:
+        """Wakes the writer, now and at the next tick."""
+        if self._outbox.pending:
+            self._wake.set()
+            if not self._ticking:
+                self._ticking = True
+                self._task.get_loop().call_later(_TICK, self._tick)
+
+    def _tick(self) -> None:
+        self._outbox.expire(time.monotonic(), self._address)
+        self._ticking = False
+        self._signal()
+
+    async def _await_signal(self) -> None:
+        self._wake.clear()
+        await self._wake.wait()
 
     def _abandon(self) -> None:
         """Fails the messages that are left after the task was cancelled, for example by `asyncio.run` on exit."""
         text = "the publisher was cancelled; the message may have been published"
-        self._requeue(BrokerError(self._nodes.current.address, grpc.StatusCode.CANCELLED, text), fail_fast=True)
+        self._outbox.fail_all(BrokerError(self._address, grpc.StatusCode.CANCELLED, text))
 
     async def _run(self) -> None:
         """Keeps reopening the stream while there are messages to send."""
         while True:
-            await self._await_unsent()
-            node = self._nodes.to_publish_at
-            began = time.monotonic()
-            try:
-                with node.attempt():
-                    await self._publish_at(node)
-            except BrokerError as failure:
-                self._nodes.report(node, Event("PublishStream", node.address, error=failure))
-                silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
-                if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
-                    # Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
-                    self._retries = Retries(self._nodes)
-                pause = self._retries.pause_after(failure)
-                self._requeue(failure, self._retries.should_fail_fast)
-                if self._retries.should_fail_fast:
-                    self._retries = Retries(self._nodes)
-                await asyncio.sleep(pause)
+            while not self._outbox.pending:
+                await self._await_signal()
+                self._retries = Retries(self._nodes)
+            await asyncio.sleep(await self._attempt(self._nodes.to_publish_at))
+
+    async def _attempt(self, node: Node) -> float:
+        """Runs one stream, and returns how many seconds to wait before the next stream."""
+        began = time.monotonic()
+        try:
+            with node.attempt():
+                await self._publish_at(node)
+        except BrokerError as failure:
+            silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
+            if not (self._outbox.pending or silent):
+                return 0
+            self._nodes.report(node, Event("PublishStream", node.address, error=failure))
+            if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
+                # Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
+                self._retries = Retries(self._nodes)
+            pause = self._retries.pause_after(failure)
+            if not self._retries.should_fail_fast:
+                self._outbox.blame(failure, self._accepted)
+                return pause
+            self._outbox.fail_all(failure)
+            self._retries = Retries(self._nodes)
+        return 0
 
     async def _publish_at(self, node: Node) -> None:
-        """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch to the
-        leader."""
-        self._resend_rejected()
-        self._unanswered.sort(key=lambda message: message.sequence)
-        self._accepted = False
-        stream = node.broker.PublishStream(metadata=node.metadata())
-        self._largest = 0
+        """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch nodes."""
+        self._outbox.rewind()
+        self._address, self._largest, self._accepted, self._waits_until = node.address, 0, False, -math.inf
+        stream = node.broker.PublishStream(metadata=(*node.metadata(), ("publish-results", "unordered")))
         writer = asyncio.create_task(self._write(stream))
         try:
-            async with asyncio.timeout(None) as self._silence:
+            async with asyncio.timeout(self._allowance()) as self._silence:
                 while (response := await stream.read()) is not grpc.aio.EOF:
-                    self._nodes.report(node, Event("PublishStream", node.address, len(response.results)))
-                    if outage := self._settle(response.results, node):
-                        raise outage
-                    self._moving |= response.leader != node.address and self._nodes.follow(response.leader)
-                    # To preserve ordering, switch to the leader only after this node has responded to every message.
-                    if self._moving and self._sent == 0:
+                    if self._settle(response, node):
                         return
+                    self._watch()
+                    self._signal()
             raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
         finally:
             stream.cancel()
             writer.cancel()
             # Ignore the writer's exception, because the reader reports stream errors.
             await asyncio.gather(writer, return_exceptions=True)
-            self._moving = False
 
     async def _write(self, stream: _Stream) -> None:
+        await stream.wait_for_connection()  # until then, messages can be withdrawn
         while True:
-            await self._await_unsent()
-            await stream.write(self._next_frame())
+            await (stream.write(frame) if (frame := self._next_frame()) else self._await_signal())
 
-    async def _await_unsent(self) -> None:
-        while self._moving or self._sent == len(self._unanswered):
-            self._added.clear()
-            await self._added.wait()
-
-    def _next_frame(self) -> PublishStreamRequest:
-        frame = PublishStreamRequest()
-        size = 0
-        for message in islice(self._unanswered, self._sent, None):
-            if size + message.size > _FRAME_BYTES and frame.messages:
-                break
-            size += message.size
-            frame.messages.append(message.request)
+    def _next_frame(self) -> PublishStreamRequest | None:
+        if (now := time.monotonic()) < self._waits_until:
+            return None
+        owes_answer = bool(self._outbox.in_flight)
+        frame, size = self._outbox.next_frame(now)
         self._largest = max(self._largest, size)
-        owes_answer = self._sent > 0
-        self._sent += len(frame.messages)
         if not owes_answer:
+            self._largest = size
             self._watch()
-        return frame
+        return frame if size else None
 
     def _watch(self) -> None:
         """Restarts the timer that cancels the stream when a response is overdue."""
         if not self._silence.expired():
-            self._silence.reschedule(asyncio.get_running_loop().time() + self._allowance() if self._sent else None)
+            now = asyncio.get_running_loop().time()
+            self._silence.reschedule(now + self._allowance() if self._outbox.in_flight else None)
 
     def _allowance(self) -> float:
-        """Returns how many seconds to wait for the next response. Any extension beyond the normal attempt timeout is
-        capped by the oldest message's deadline."""
-        left = self._unanswered[0].give_up_at - time.monotonic()
-        return max(min(ATTEMPT_TIMEOUT, self._nodes.timeout), min(self._retries.allowance(self._largest), left))
+        """Returns how many seconds to wait for the next response."""
+        return min(self._retries.allowance(self._largest), self._nodes.timeout)
 
-    def _settle(self, results: Sequence[PublishResult], node: Node) -> BrokerError | None:
-        """Completes the oldest messages with the responses, in order. If a message fails but might succeed on another
-        node, it keeps its queue position and the error is returned."""
-        self._retries.timeouts = 0
-        self._accepted = True
-        outage: BrokerError | None = None
-        elsewhere: list[_Pending] = []
-        for message, result in zip(self._unanswered, results, strict=False):
-            if not result.HasField("error"):
-                self._answer(message, result.id)
-                continue
-            failure = BrokerError.refusal(result.error, node.address)
-            if failure.is_outage:
-                outage = failure
-                elsewhere.append(message)
-            elif failure.is_transient and not message.is_overdue:
-                if not self._rejected:
-                    asyncio.get_running_loop().call_later(failure.retry_after, self._resend_rejected)
-                self._rejected.append(message)
-            else:
-                self._answer(message, failure)
-        self._unanswered[: len(results)] = elsewhere
-        self._sent -= len(results) - len(elsewhere)
-        self._watch()
-        return outage
+    def _settle(self, response: PublishStreamResponse, node: Node) -> bool:
+        """Applies a response, and returns whether to continue on another node."""
+        self._nodes.report(node, Event("PublishStream", node.address, len(response.results)))
+        self._retries.timeouts, self._accepted, self._outbox.failure = 0, True, None
+        now = time.monotonic()
+        outage = rejection = None
+        for result in response.results:
+            failure = BrokerError.refusal(result.error, node.address) if result.HasField("error") else None
+            self._outbox.settle(result, failure, now)
+            if failure and not failure.is_outage:
+                rejection = failure
+            elif failure and now - self._failed_over_at >= _FAILOVER_INTERVAL:
+                self._failed_over_at, outage = now, failure
+        if outage or rejection:
+            self._nodes.report(node, Event("PublishStream", node.address, error=outage or rejection))
+        follows = response.leader != node.address and self._nodes.follow(response.leader)
+        if follows and now - self._waits_until >= _LEADER_WAIT_INTERVAL:
+            self._waits_until = now + _LEADER_WAIT
+        return outage is not None or (follows and not self._outbox.in_flight)
 
-    def _requeue(self, failure: BrokerError, fail_fast: bool) -> None:
-        """Requeues all in-flight messages, except those that have failed."""
-        self._sent = 0
-        if failure.is_transient:
-            failed = [message for message in self._unanswered if fail_fast or message.is_overdue]
-        elif failure.code is grpc.StatusCode.UNAUTHENTICATED and not self._accepted:
-            # The current credential was rejected. An accepted stream's credential may have been replaced since.
-            failed = self._unanswered[:]
-        else:
-            # Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
-            # earlier frames before rejecting a frame.
-            failed = self._unanswered[:1]
-        for message in failed:
-            self._unanswered.remove(message)
-            self._answer(message, failure)
-
-    def _answer(self, message: _Pending, answer: int | BrokerError) -> None:
+    def _answer(self, message: Pending, answer: int | BrokerError) -> None:
         self._free(message.size)
         if message.answer.done():
             return  # The caller has cancelled the future.
         if isinstance(answer, BrokerError):
-            self._failures.add(message.receipt, answer)
-            message.answer.set_exception(answer)
+            # A `Client.publish` call that outlasts its client probably runs in a task that nobody awaits.
+            if message.receipt or self._closing:
+                self._failures.add(message.receipt or Receipt(), answer)
+            message.answer.set_exception(copy.copy(answer))  # a shared error would accumulate tracebacks
         else:
             message.answer.set_result(answer)
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class _Pending:
-    request: PublishRequest
-    sequence: int
-    size: int
-    give_up_at: float
-    answer: asyncio.Future[int] | Future[int]
-    receipt: Receipt
-
-    @property
-    def is_overdue(self) -> bool:
-        return time.monotonic() > self.give_up_at

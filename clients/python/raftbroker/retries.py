@@ -11,10 +11,10 @@ import grpc
 from raftbroker.errors import BrokerError
 from raftbroker.nodes import Nodes
 
-_FIRST_PAUSE = 0.1
+FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 1.0
 
-ATTEMPT_TIMEOUT = 3.0
+_ATTEMPT_TIMEOUT = 3.0
 """Limits the duration of a single attempt, in seconds, so that an unresponsive node cannot consume the whole call
 timeout."""
 
@@ -33,7 +33,7 @@ class Retries:
         self._failures = 0
         self._absences = 0  # attempts that could not reach a node
         self.timeouts = 0  # attempts that timed out
-        self._pause = _FIRST_PAUSE
+        self._pause = FIRST_PAUSE
         self._give_up_at = time.monotonic() + nodes.timeout + wait
 
     @property
@@ -49,7 +49,7 @@ class Retries:
     def allowance(self, request_bytes: int = 0) -> float:
         """Returns how many seconds a node may take to respond to a request of this size. A slow link is
         indistinguishable from an unresponsive node, so the limit doubles after each attempt that times out."""
-        return (ATTEMPT_TIMEOUT + request_bytes / _SLOW_BYTES_PER_SECOND) * (1 << min(self.timeouts, _MAX_DOUBLINGS))
+        return (_ATTEMPT_TIMEOUT + request_bytes / _SLOW_BYTES_PER_SECOND) * (1 << min(self.timeouts, _MAX_DOUBLINGS))
 
     async def wait(self, failure: BrokerError) -> None:
         """Returns when it is time for the next attempt; raises the failure if no attempts remain."""

@@ -1,6 +1,7 @@
 """Unit tests, which need no broker."""
 
 import asyncio
+import subprocess
 import sys
 import time
 from collections.abc import Iterator
@@ -76,7 +77,7 @@ def test_drain_timeout_does_not_hide_an_exit(addresses: list[str]) -> None:
         client.consume("slow-drain", lambda _: sys.exit(3), drain_timeout=0.05)
 
 
-@pytest.mark.parametrize(("token", "failures"), [("invalid", 10), ("revoked", 1), ("expired", 0)])
+@pytest.mark.parametrize(("token", "failures"), [("invalid", 10), ("revoked", 0), ("expired", 0)])
 def test_only_an_invalid_token_fails_all_messages(addresses: list[str], token: str, failures: int) -> None:
     tokens = iter([token])
 
@@ -98,6 +99,43 @@ def test_close_returns_after_all_tasks_are_cancelled() -> None:
 
     with pytest.raises(BrokerError, match="the publisher was cancelled"):
         asyncio.run(publish())
+
+
+def test_close_reports_failures_of_unawaited_publishes() -> None:
+    async def publish() -> None:
+        async with Client(NOBODY) as client:
+            tasks.extend(asyncio.create_task(client.publish("orders", "x")) for _ in range(3))
+
+    tasks: list[asyncio.Task[int]] = []
+    with pytest.raises(BrokerError, match=r"^3 of the publisher's messages failed"):
+        asyncio.run(publish())
+    assert all(task.exception() for task in tasks)
+
+
+def test_limits_unfinished_publishes(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def publish() -> object:
+        async with Client(NOBODY) as client:
+            return (await asyncio.gather(*(client.publish("a", "x") for _ in range(2)), return_exceptions=True))[1]
+
+    monkeypatch.setattr("raftbroker.publisher._BACKLOG_BYTES", 3_000)
+    assert "await earlier publishes" in str(asyncio.run(publish()))
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        "client = BlockingClient(**options); client.publish('a', 'x')",
+        "client = Client(**options); asyncio.run(client.publish('a', 'x'))",
+        # The node has one thread, so the first stream must end.
+        "for _ in range(2): BlockingClient(**options).publish('a', 'x')",
+    ],
+)
+def test_idle_stream_of_an_unclosed_client_ends_quietly(addresses: list[str], program: str) -> None:
+    setup = f"import asyncio; from raftbroker import *; options = dict({addresses=}, token=lambda: 'valid')\n"
+
+    ended = subprocess.run([sys.executable, "-c", setup + program], capture_output=True, timeout=60, check=False)
+
+    assert (ended.returncode, ended.stderr) == (0, b"")
 
 
 def test_flush_reports_unread_failures_once() -> None:

@@ -76,6 +76,21 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		}
 		flush := func() error { return publisher.Flush(d.ctx) }
 		return "ok", map[string]func() error{"flush": flush, "close": publisher.Close, "client": d.client.Close}[rest[1]]()
+	case "fire":
+		publisher := d.client.NewPublisher() // Client.Publish blocks, and goroutines have no order
+		for i := range number(rest[0]) {
+			publisher.Publish(d.ctx, subject, fmt.Append(nil, i+1))
+		}
+		return "ok", nil
+	case "start":
+		ctx, client, body := d.ctx, d.client, make([]byte, number(rest[1]))
+		for range number(rest[0]) {
+			go func() {
+				_, err := client.Publish(ctx, subject, body)
+				fmt.Println("finished", subject, err == nil)
+			}()
+		}
+		return "ok", nil
 	case "awkward":
 		return "ok", d.awkward(subject)
 	case "fetch":

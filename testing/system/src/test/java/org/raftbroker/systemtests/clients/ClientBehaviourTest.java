@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
@@ -29,17 +30,25 @@ import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
+import org.raftbroker.proto.admin.Tenant;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Certificates;
 import org.raftbroker.systemtests.support.ClientDriver;
 import org.raftbroker.systemtests.support.Envoy;
+import org.raftbroker.systemtests.support.Inbox;
+import org.raftbroker.systemtests.support.LossyProxy;
+import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
@@ -62,6 +71,8 @@ class ClientBehaviourTest {
 
   @SuppressWarnings("NullAway.Init")
   private static ClientDriver client;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
 
   private final String language;
   private LocalCluster cluster;
@@ -157,20 +168,100 @@ class ClientBehaviourTest {
     }
   }
 
-  /** Regression test: later messages overtook those that were rejected with TOO_MANY_PENDING. */
+  /** Regression test: unawaited publishes were reordered, and closing the client dropped them. */
   @Test
-  void streamKeepsItsOrderUnderBackpressure() {
-    int count = 6_000;
-    String padding = "x".repeat(180); // makes the in-flight messages exceed the pending limit
-    client.connect(address(cluster.leaderOf(0)));
-    List<String> before = rejectionCounters();
+  void closeStoresUnawaitedPublishesInOrderAcrossALeaderKill() throws InterruptedException {
+    int count = 10_000;
+    int leader = cluster.leaderOf(0);
+    try (LossyProxy wire = new LossyProxy(cluster.node(leader).place().grpcPort())) {
+      wire.limitTo(50_000); // so that the leader dies before it has all messages
+      client.connect("127.0.0.1:" + wire.port(), address(leader % 3 + 1));
 
-    // Whether the limit is reached depends on timing, so publish until it is.
-    for (int round = 1; rejectionCounters().equals(before); round++) {
-      assertThat(round).as("rounds without backpressure").isLessThan(10);
-      assertThat(client.ask("stream", subject + "." + padding + round, count))
-          .isEqualTo(String.join(",", numbered("%d", count)));
+      client.send("fire", subject, count);
+      client.send("close", "-");
+      assertStoredInOrder(subject, 1);
+      cluster.node(leader).kill();
+      wire.cut();
+
+      assertThat(client.response()).isEqualTo("ok");
+      assertThat(client.printed("event PublishStream " + address(leader % 3 + 1))).isNotEmpty();
+      assertThat(admin.subjects().describe(subject).join().getLastId()).isEqualTo(count);
+      assertStoredInOrder(subject, count);
     }
+  }
+
+  /** Regression test: later messages overtook rejected messages. */
+  @Test
+  void rateQuotaSlowsPublishesWithoutReorderingThem() throws InterruptedException {
+    setQuota(Tenant.newBuilder().setMessagesPerSecond(500));
+    long began = System.nanoTime();
+
+    assertThat(client.ask("fire", group + ".a", 2_000)).isEqualTo("ok");
+    assertThat(client.ask("close", "-")).isEqualTo("ok");
+
+    assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(Duration.ofSeconds(2));
+    assertStoredInOrder(group + ".a", 2_000);
+  }
+
+  @Test
+  void rejectedSubjectDoesNotDelayOtherSubjects() {
+    setQuota(Tenant.newBuilder().setMaxSubjects(1));
+    assertThat(client.publish(group + ".first", "a")).isEqualTo("1");
+    List<String> before = rejectionCounters();
+    assertThat(client.ask("start", group + ".second", 20, 1_000)).isEqualTo("ok");
+    Awaitility.await().atMost(TIMEOUT).until(() -> !rejectionCounters().equals(before));
+
+    assertThat(atOnce(() -> client.publish(subject, "a"))).isEqualTo("1");
+    assertThat(client.printed("finished")).isEmpty();
+
+    setQuota(Tenant.newBuilder());
+    assertThat(client.await("finished " + group + ".second", 20)).containsOnly("true");
+  }
+
+  @Test
+  void rejectedPublishFailsAtItsDeadlineAndIsNotSentAgain() {
+    setQuota(Tenant.newBuilder().setMaxSubjects(1));
+    assertThat(client.publish(group + ".first", "a")).isEqualTo("1");
+    client.connect(address(1), Duration.ofSeconds(1), "");
+
+    assertThat(atOnce(() -> client.publish(group + ".second", "a")))
+        .startsWith("error QUOTA_EXCEEDED");
+
+    setQuota(Tenant.newBuilder());
+    assertThat(client.publish(group + ".second", "b")).isEqualTo("1");
+  }
+
+  /** Regression test: overload made clients send each message up to ten times. */
+  @Test
+  void sendsConcurrentLargePublishesOnce() {
+    try (LossyProxy wire = new LossyProxy(cluster.node(cluster.leaderOf(0)).place().grpcPort())) {
+      client.connect("127.0.0.1:" + wire.port(), TIMEOUT, "");
+
+      assertThat(client.ask("start", subject, 200, 1 << 20)).isEqualTo("ok");
+
+      assertThat(client.await("finished " + subject, 200)).containsOnly("true");
+      assertThat(wire.transferredBytes()).isLessThan(240L << 20);
+    }
+    admin.subjects().delete(subject).join();
+  }
+
+  @Test
+  void rejectedFrameFailsOnlyItsOversizedMessage(@TempDir Path directory) {
+    var spec = new ClusterSpec(1, 1, "limits: {maxBodyBytes: 8KiB, maxBatchMessages: 20}");
+    client.connect("127.0.0.1:" + own.start(spec, directory).node(1).place().grpcPort());
+
+    client.send("fire", "tiny", 500);
+    // These sizes exceed the limits of a body, a request and the transport.
+    for (int bytes : List.of(9 << 10, 3 << 20, 9 << 20)) {
+      client.send("start", "small", 10, 5_000);
+      client.send("start", "oversized", 1, bytes);
+    }
+    client.send("start", "small", 10, 5_000);
+
+    assertThat(client.await("finished small", 40)).containsOnly("true");
+    assertThat(client.await("finished oversized", 3)).containsOnly("false");
+    assertThat(client.publish("oversized", "a")).isEqualTo("1");
+    assertThat(client.ask("close", "-")).isEqualTo("ok");
   }
 
   @Test
@@ -578,6 +669,7 @@ class ClientBehaviourTest {
       client.consume(group, 1);
       awaitBacklog(0);
       deleteGroupOfWorker();
+      assertThat(client.ask("close", "-")).isEqualTo("ok"); // Envoy logs a stream when it ends
 
       Awaitility.await()
           .atMost(TIMEOUT)
@@ -599,10 +691,13 @@ class ClientBehaviourTest {
       assertThat(atOnce(() -> client.ask("fetch", subject, 1)))
           .contains(address)
           .containsIgnoringCase("deadline");
-      assertThat(client.printed("event Publish")).as("attempts after the cancellation").isEmpty();
 
       client.connect(address, SHORT_TIMEOUT, "");
       assertThat(atOnce(() -> client.ask("stream", subject, 1))).contains("error", address);
+
+      client.connect(address, address(1));
+      assertThat(client.ask("cancel", subject)).isEqualTo("true");
+      assertThat(client.publish(subject, "a")).as("after a cancelled publish").isEqualTo("1");
     }
   }
 
@@ -648,6 +743,7 @@ class ClientBehaviourTest {
     client.connect(NOBODY, address(1));
 
     assertThat(client.publish(subject, "a")).isEqualTo("1");
+    assertThat(client.ask("fetch", subject, 1)).isEqualTo("1 a");
     assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
     client.subscribe(subject, 2);
     client.await("received", 1);
@@ -658,8 +754,9 @@ class ClientBehaviourTest {
             () ->
                 assertThat(client.printed("event"))
                     .containsSubsequence(
-                        "Publish " + NOBODY + " 0 true false",
-                        "Publish " + address(1) + " 1 true true",
+                        "PublishStream " + NOBODY + " 0 false false",
+                        "PublishStream " + address(1) + " 1 false true",
+                        "Fetch " + address(1) + " 1 true true",
                         "PublishStream " + address(1) + " 1 false true",
                         "SubscribeBatches " + address(1) + " 1 false true"));
     assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
@@ -720,8 +817,26 @@ class ClientBehaviourTest {
     return IntStream.rangeClosed(1, cluster.size())
         .mapToObj(n -> cluster.node(n).httpBody("/metrics"))
         .flatMap(String::lines)
-        .filter(line -> line.contains("TOO_MANY_PENDING"))
+        .filter(line -> line.contains("QUOTA_EXCEEDED"))
         .toList();
+  }
+
+  /** Sets the quotas of the group's subjects. */
+  private void setQuota(Tenant.Builder quotas) {
+    var change =
+        ChangeAccessRequest.newBuilder()
+            .setSetTenant(quotas.setName(group).addSubjects(group + ".>"));
+    var unused = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
+  }
+
+  private void assertStoredInOrder(String name, int count) throws InterruptedException {
+    var all = SubscribeRequest.newBuilder().setSubject(name).setFromId(1).build();
+    int node = cluster.node(1).isRunning() ? 1 : 2;
+    try (var stored = Inbox.open(cluster.client(node), BrokerGrpc.getSubscribeMethod(), all)) {
+      for (String body : numbered("%d", count)) {
+        assertThat(stored.take().getBody().toStringUtf8()).isEqualTo(body);
+      }
+    }
   }
 
   private void endHolding() {

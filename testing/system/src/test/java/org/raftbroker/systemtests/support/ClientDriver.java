@@ -25,6 +25,10 @@ import org.awaitility.Awaitility;
  * pipe SUBJECT BODY                     Streams one message and returns its ID.
  * forget SUBJECT COUNT ENDING           Streams messages without reading their results. ENDING is
  *                                       flush, close, or client to close only the client.
+ * fire SUBJECT COUNT                    Publishes the bodies 1 to COUNT without awaiting them. Uses
+ *                                       a publisher only if the client's publish method blocks.
+ * start SUBJECT COUNT BYTES             Starts concurrent publishes, each of which then prints
+ *                                       "finished SUBJECT SUCCEEDED".
  * awkward SUBJECT                       Checks that the client rejects data it cannot send
  *                                       unaltered. Then publishes "abcd" with the header h=v and
  *                                       reuses the buffers.

@@ -10,6 +10,7 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -21,6 +22,7 @@ public final class LossyProxy implements AutoCloseable {
   private static final int BUFFER_BYTES = 64 << 10;
 
   private final ServerSocket server;
+  private final AtomicLong transferred = new AtomicLong();
   // Guarded by this.
   private final List<Socket> sockets = new ArrayList<>();
   private volatile int nodePort;
@@ -42,6 +44,11 @@ public final class LossyProxy implements AutoCloseable {
 
   public int port() {
     return server.getLocalPort();
+  }
+
+  /** Returns the bytes forwarded in both directions. */
+  public long transferredBytes() {
+    return transferred.get();
   }
 
   /** Drops everything that the node sends from now on. */
@@ -101,6 +108,7 @@ public final class LossyProxy implements AutoCloseable {
       for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
         if (number > lastSilent && !(responses && losesResponses)) {
           LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(n) / bytesPerSecond);
+          transferred.addAndGet(n);
           out.write(buffer, 0, n);
         }
       }

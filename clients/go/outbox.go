@@ -1,0 +1,252 @@
+package raftbroker
+
+import (
+	"cmp"
+	"container/list"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+const (
+	// frameBytes limits the total message size per frame. A larger message gets its own frame.
+	frameBytes = 512 << 10
+	// frameResumptions limits the subjects that a frame resumes without having messages for them.
+	frameResumptions = 100
+)
+
+// outbox tracks a publisher's messages until they are finished, and decides which to send next. It is guarded by the
+// publisher's mutex.
+type outbox struct {
+	// pending holds the unfinished messages in call order, which is also deadline order. The other collections may
+	// still contain finished messages.
+	pending list.List
+	added   uint64
+	unsent  []*Pending
+	paused  map[string]*pause
+	// frameLimit is below frameBytes after a node has rejected a frame.
+	frameLimit int64
+	// failure is why the previous stream ended, or nil if a node has responded since.
+	failure *Error
+
+	// State of the current stream.
+	inFlight                   map[int64]*Pending
+	inFlightBySubject          map[string]int
+	resumed                    map[string]bool
+	sent, answered, retryBytes int64
+}
+
+// pause holds a rejected subject's messages, so that they neither overtake each other nor delay other subjects.
+type pause struct {
+	held    []*Pending
+	until   time.Time
+	failure *Error
+}
+
+// isOver returns whether the retry delay has passed, or no message is waiting for it.
+func (p *pause) isOver(now time.Time) bool {
+	return !now.Before(p.until) || !slices.ContainsFunc(p.held, func(m *Pending) bool { return !m.isFinished() })
+}
+
+type frame struct {
+	contract.PublishStreamRequest
+	bytes int64
+}
+
+func newOutbox() *outbox {
+	o := &outbox{paused: map[string]*pause{}, frameLimit: frameBytes}
+	o.rewind()
+	return o
+}
+
+func (o *outbox) add(message *Pending) {
+	o.added++
+	message.order, message.element = o.added, o.pending.PushBack(message)
+	o.unsent = append(o.unsent, message)
+}
+
+// finish completes a message unless it is already finished. The message is not sent afterwards.
+func (o *outbox) finish(message *Pending, id int64, err error) {
+	if !message.isFinished() {
+		o.pending.Remove(message.element)
+		message.answer(id, err)
+	}
+}
+
+func (o *outbox) oldest() *Pending { return o.pending.Front().Value.(*Pending) }
+
+func (o *outbox) isEmpty() bool { return o.pending.Len() == 0 }
+
+// timeoutOf returns the error for an overdue message: the last failure, unless that would hide that the message may
+// have been published.
+func (o *outbox) timeoutOf(message *Pending, node string) *Error {
+	failure := o.failure
+	if pause := o.paused[message.subject]; pause != nil {
+		failure = pause.failure
+	}
+	if failure != nil && (failure.isOutage() || (failure.isTransient() && message.doubts == 0)) {
+		return failure
+	}
+	return errorOf(errSilent, node)
+}
+
+// nextFrame returns the next frame and its size, which is 0 if there is nothing to send.
+func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64) {
+	frame := &frame{}
+	for subject, pause := range o.paused {
+		if o.inFlightBySubject[subject] == 0 && pause.isOver(now) && o.retryBytes < frameBytes {
+			o.resume(subject, pause, frame)
+		}
+	}
+	for ; len(o.unsent) > 0; o.unsent = o.unsent[1:] {
+		if message := o.unsent[0]; !o.hold(message) && !o.put(message, frame) {
+			break
+		}
+	}
+	for subject := range o.resumed {
+		if frame.bytes == 0 || len(frame.ResumedSubjects) >= frameResumptions {
+			break
+		}
+		o.announce(subject, frame)
+	}
+	for i := range frame.Messages {
+		o.inFlight[o.sent-int64(i)].frameBytes = frame.bytes
+	}
+	return &frame.PublishStreamRequest, frame.bytes
+}
+
+// resume resends rejected messages, with only one frame's worth in flight, because they may be rejected again. The pause
+// ends with the last rejected message.
+func (o *outbox) resume(subject string, pause *pause, frame *frame) {
+	o.resumed[subject] = true
+	slices.SortFunc(pause.held, func(a, b *Pending) int { return cmp.Compare(a.order, b.order) })
+	for ; len(pause.held) > 0 && pause.held[0].wasRejected; pause.held = pause.held[1:] {
+		if o.retryBytes >= frameBytes || !o.put(pause.held[0], frame) {
+			return
+		}
+	}
+	delete(o.paused, subject)
+	o.unsent = slices.Insert(o.unsent, 0, pause.held...)
+}
+
+// hold sets a message aside if its subject is paused, and returns whether it did so.
+func (o *outbox) hold(message *Pending) bool {
+	pause := o.paused[message.subject]
+	if pause != nil {
+		pause.held = append(pause.held, message)
+	}
+	return pause != nil
+}
+
+// put adds a message to the frame, or skips it if it is finished. It returns false if the frame is full.
+func (o *outbox) put(message *Pending, frame *frame) bool {
+	if message.isFinished() {
+		return true
+	}
+	if frame.bytes > 0 && frame.bytes+message.bytes > o.frameLimit {
+		return false
+	}
+	request := message.request
+	if message.isBorrowed {
+		request = proto.CloneOf(request)
+	}
+	frame.Messages = append(frame.Messages, request)
+	frame.bytes += message.bytes
+	o.announce(message.subject, frame)
+	o.sent++
+	o.inFlight[o.sent] = message
+	o.inFlightBySubject[message.subject]++
+	message.doubts++
+	if message.wasRejected {
+		o.retryBytes += message.bytes
+	}
+	return true
+}
+
+func (o *outbox) announce(subject string, frame *frame) {
+	if o.resumed[subject] {
+		delete(o.resumed, subject)
+		frame.ResumedSubjects = append(frame.ResumedSubjects, subject)
+	}
+}
+
+// settle applies a result, whose failure is nil on success.
+func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time.Time) {
+	o.answered++
+	sequence := cmp.Or(result.Sequence, o.answered) // nodes before 1.3 respond in order
+	message := o.inFlight[sequence]
+	delete(o.inFlight, sequence)
+	if o.inFlightBySubject[message.subject]--; o.inFlightBySubject[message.subject] == 0 {
+		delete(o.inFlightBySubject, message.subject)
+	}
+	if message.wasRejected {
+		o.retryBytes -= message.bytes
+	}
+	if failure == nil {
+		o.finish(message, result.Id, nil)
+		return
+	}
+	if o.paused[message.subject] == nil && (failure.isOutage() || failure.Code == codes.ResourceExhausted) {
+		o.paused[message.subject] = &pause{}
+	}
+	if !failure.isTransient() {
+		o.finish(message, 0, failure)
+		return
+	}
+	if !failure.isOutage() {
+		message.doubts--
+	}
+	pause := o.paused[message.subject]
+	pause.failure, pause.until = failure, now.Add(max(failure.RetryAfter, firstPause))
+	message.wasRejected = true
+	o.hold(message)
+}
+
+// blame applies the failure of a stream. An accepted stream is retried after any failure, because its credential may
+// have been replaced since.
+func (o *outbox) blame(failure *Error, accepted, failFast bool) {
+	o.failure = failure
+	var suspect *Pending
+	// A node rejects an invalid frame after responding to the earlier frames, but an oversized frame immediately.
+	oversized := failure.Code == codes.ResourceExhausted && (failure.Reason == "" || failure.Reason == "BODY_TOO_LARGE")
+	for _, sequence := range slices.Sorted(maps.Keys(o.inFlight)) {
+		message := o.inFlight[sequence]
+		if suspect == nil || (oversized && message.frameBytes > suspect.frameBytes) {
+			suspect = message
+		}
+		if failure.isTransient() && !failure.isOutage() {
+			message.doubts--
+		}
+	}
+	switch {
+	case failure.isTransient() && !failFast:
+	case suspect != nil && (oversized || failure.Code == codes.InvalidArgument):
+		if o.frameLimit = suspect.frameBytes / 2; suspect.frameBytes == suspect.bytes {
+			o.frameLimit = frameBytes
+			o.finish(suspect, 0, failure)
+		}
+	case failFast || !accepted:
+		for !o.isEmpty() {
+			o.finish(o.oldest(), 0, failure)
+		}
+	}
+}
+
+// rewind queues all unfinished messages for a new stream.
+func (o *outbox) rewind() {
+	o.inFlight, o.inFlightBySubject, o.resumed = map[int64]*Pending{}, map[string]int{}, map[string]bool{}
+	o.unsent, o.sent, o.answered, o.retryBytes = nil, 0, 0, 0
+	for _, pause := range o.paused {
+		pause.held = nil
+	}
+	for element := o.pending.Front(); element != nil; element = element.Next() {
+		if message := element.Value.(*Pending); !o.hold(message) {
+			o.unsent = append(o.unsent, message)
+		}
+	}
+}

@@ -1,0 +1,230 @@
+import { Code } from "@connectrpc/connect";
+import type { PublishRequest, PublishResult } from "./contract/broker_pb.js";
+import { BrokerError } from "./errors.js";
+import { numberOf } from "./message.js";
+import { FIRST_PAUSE_MILLIS } from "./retries.js";
+
+/** Limits the total message size per frame. A larger message gets its own frame. */
+const FRAME_BYTES = 512 << 10;
+
+/** Limits the subjects that a frame resumes without having messages for them. */
+const FRAME_RESUMPTIONS = 100;
+
+type OnFinish = (result: number | BrokerError) => void;
+
+export interface Pending {
+  /** Undefined once the message is finished. */
+  content: { readonly request: PublishRequest; readonly onFinish: OnFinish } | undefined;
+  readonly subject: string;
+  readonly order: number;
+  readonly bytes: number;
+  readonly giveUpAt: number;
+  frameBytes: number;
+  wasRejected?: boolean;
+  /** The number of attempts that may have published the message. */
+  doubts: number;
+}
+
+export interface Frame {
+  readonly messages: PublishRequest[];
+  readonly resumedSubjects: string[];
+  bytes: number;
+}
+
+/** Holds a rejected subject's messages, so that they neither overtake each other nor delay other subjects. */
+interface Pause {
+  held: Pending[];
+  until: number;
+  failure?: BrokerError;
+}
+
+/** Removes leading messages for as long as `take` accepts them. */
+function shiftWhile(messages: Pending[], take: (message: Pending) => boolean): void {
+  const left = messages.findIndex((message) => !take(message));
+  messages.splice(0, left < 0 ? messages.length : left);
+}
+
+/**
+ * Tracks a publisher's messages until they are finished, and decides which to send next. Times are
+ * in milliseconds on a monotonic clock.
+ */
+export class Outbox {
+  /**
+   * The unfinished messages in call order, which is also deadline order. The other collections may
+   * still contain finished messages.
+   */
+  readonly pending = new Set<Pending>();
+  /** Why the previous stream ended, or undefined if a node has responded since. */
+  failure: BrokerError | undefined;
+  private added = 0;
+  private unsent: Pending[] = [];
+  private readonly paused = new Map<string, Pause>();
+  /** Below the default after a node has rejected a frame. */
+  private frameLimit = FRAME_BYTES;
+
+  // State of the current stream.
+  readonly inFlight = new Map<number, Pending>();
+  private readonly inFlightBySubject = new Map<string, number>();
+  private readonly resumed = new Set<string>();
+  private sent = 0;
+  private answered = 0;
+  private retryBytes = 0;
+
+  /** Queues all unfinished messages for a new stream. */
+  rewind(): void {
+    [this.inFlight, this.inFlightBySubject, this.resumed].forEach((state) => state.clear());
+    this.sent = this.answered = this.retryBytes = 0;
+    this.paused.forEach((pause) => (pause.held = []));
+    this.unsent = [...this.pending].filter((message) => !this.hold(message));
+  }
+
+  add(request: PublishRequest, bytes: number, giveUpAt: number, onFinish: OnFinish): Pending {
+    const [content, subject, order] = [{ request, onFinish }, request.subject, this.added++];
+    const message = { content, subject, order, bytes, giveUpAt, frameBytes: 0, doubts: 0 };
+    this.pending.add(message);
+    this.unsent.push(message);
+    return message;
+  }
+
+  /** Completes a message unless it is already finished. The message is not sent afterwards. */
+  finish(message: Pending, result: number | BrokerError): void {
+    this.pending.delete(message);
+    message.content?.onFinish(result);
+    message.content = undefined;
+  }
+
+  failAll(failure: BrokerError): void {
+    this.pending.forEach((message) => this.finish(message, failure));
+  }
+
+  /** Fails overdue messages with the last failure, unless that would hide that they may have been published. */
+  expire(now: number, node: string): void {
+    for (const message of this.pending) {
+      if (now < message.giveUpAt) {
+        return;
+      }
+      let { failure } = this.paused.get(message.subject) ?? this;
+      if (!(failure?.isOutage || (failure?.isTransient && message.doubts === 0))) {
+        failure = BrokerError.local(node, Code.DeadlineExceeded, "request timed out");
+      }
+      this.finish(message, failure);
+    }
+  }
+
+  /** Returns the next frame, whose size is 0 if there is nothing to send. */
+  nextFrame(now: number): Frame {
+    const frame: Frame = { messages: [], resumedSubjects: [], bytes: 0 };
+    for (const [subject, pause] of this.paused) {
+      const isOver = now >= pause.until || !pause.held.some(({ content }) => content);
+      if (!this.inFlightBySubject.has(subject) && isOver && this.mayRetry) {
+        this.resume(subject, pause, frame);
+      }
+    }
+    shiftWhile(this.unsent, (message) => this.hold(message) || this.put(message, frame));
+    for (const subject of this.resumed) {
+      if (frame.bytes > 0 && frame.resumedSubjects.length < FRAME_RESUMPTIONS) {
+        this.announce(subject, frame);
+      }
+    }
+    frame.messages.forEach((_, i) => (this.inFlight.get(this.sent - i)!.frameBytes = frame.bytes));
+    return frame;
+  }
+
+  /** Only one frame's worth of rejected messages may be in flight, because they may be rejected again. */
+  private get mayRetry(): boolean {
+    return this.retryBytes < FRAME_BYTES;
+  }
+
+  /** Resends rejected messages. The pause ends with the last rejected message. */
+  private resume(subject: string, pause: Pause, frame: Frame): void {
+    this.resumed.add(subject);
+    const held = pause.held.sort((a, b) => a.order - b.order);
+    shiftWhile(held, (next) => !!next.wasRejected && this.mayRetry && this.put(next, frame));
+    if (!held[0]?.wasRejected) {
+      this.paused.delete(subject);
+      this.unsent = held.length > 0 ? held.concat(this.unsent) : this.unsent;
+    } else if (this.inFlightBySubject.has(subject)) {
+      this.paused.delete(subject); // the subjects take turns
+      this.paused.set(subject, pause);
+    }
+  }
+
+  /** Sets a message aside if its subject is paused, and returns whether it did so. */
+  private hold(message: Pending): boolean {
+    return this.paused.get(message.subject)?.held.push(message) !== undefined;
+  }
+
+  /** Adds a message to the frame, or skips it if it is finished. Returns false if the frame is full. */
+  private put(message: Pending, frame: Frame): boolean {
+    if (message.content === undefined) {
+      return true;
+    }
+    if (frame.bytes > 0 && frame.bytes + message.bytes > this.frameLimit) {
+      return false;
+    }
+    frame.messages.push(message.content.request);
+    frame.bytes += message.bytes;
+    this.announce(message.subject, frame);
+    this.inFlight.set(++this.sent, message);
+    this.count(message, 1);
+    message.doubts++;
+    return true;
+  }
+
+  private announce(subject: string, frame: Frame): void {
+    if (this.resumed.delete(subject)) {
+      frame.resumedSubjects.push(subject);
+    }
+  }
+
+  private count({ subject, wasRejected, bytes }: Pending, change: 1 | -1): void {
+    const count = (this.inFlightBySubject.get(subject) ?? 0) + change;
+    count > 0 ? this.inFlightBySubject.set(subject, count) : this.inFlightBySubject.delete(subject);
+    this.retryBytes += wasRejected ? change * bytes : 0;
+  }
+
+  settle(result: PublishResult, failure: BrokerError | undefined, now: number): void {
+    this.answered++;
+    const sequence = Number(result.sequence) || this.answered; // nodes before 1.3 respond in order
+    const message = this.inFlight.get(sequence)!;
+    this.inFlight.delete(sequence);
+    this.count(message, -1);
+    if (failure?.isOutage || failure?.code === Code.ResourceExhausted) {
+      const pause = this.paused.get(message.subject) ?? { held: [], until: 0 };
+      this.paused.set(message.subject, pause);
+      if (failure.isTransient) {
+        pause.failure = failure;
+        pause.until = now + Math.max(failure.retryAfterMillis, FIRST_PAUSE_MILLIS);
+        pause.held.push(message);
+        message.wasRejected = true;
+        message.doubts -= failure.isOutage ? 0 : 1;
+        return;
+      }
+    }
+    this.finish(message, failure ?? numberOf(result.id));
+  }
+
+  /**
+   * Applies the failure of a stream. An accepted stream is retried after any failure, because its
+   * credential may have been replaced since.
+   */
+  blame(failure: BrokerError, accepted: boolean): void {
+    this.failure = failure;
+    const { code, reason } = failure;
+    const sent = [...this.inFlight.values()];
+    const oversized = code === Code.ResourceExhausted && ["", "BODY_TOO_LARGE"].includes(reason);
+    if (failure.isTransient) {
+      sent.forEach((message) => (message.doubts -= failure.isOutage ? 0 : 1));
+    } else if (sent.length > 0 && (oversized || code === Code.InvalidArgument)) {
+      // A node rejects an invalid frame after responding to the earlier frames, but an oversized frame immediately.
+      const suspect = sent.reduce((a, b) => (oversized && b.frameBytes > a.frameBytes ? b : a));
+      this.frameLimit = suspect.frameBytes / 2;
+      if (suspect.frameBytes === suspect.bytes) {
+        this.frameLimit = FRAME_BYTES;
+        this.finish(suspect, failure);
+      }
+    } else if (!accepted) {
+      this.failAll(failure);
+    }
+  }
+}

@@ -1,0 +1,191 @@
+"""Tracks a publisher's messages until they are finished."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter, OrderedDict, deque
+from collections.abc import Callable
+from concurrent.futures import Future
+from dataclasses import dataclass, field
+from operator import attrgetter
+
+from grpc import StatusCode
+
+from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, PublishStreamRequest
+from raftbroker.errors import BrokerError
+from raftbroker.failures import Receipt
+from raftbroker.retries import FIRST_PAUSE
+
+_FRAME_BYTES = 512 << 10
+"""Limits the total message size per frame. A larger message gets its own frame."""
+
+_FRAME_RESUMPTIONS = 100
+"""Limits the subjects that a frame resumes without having messages for them."""
+
+
+@dataclass(slots=True, eq=False)
+class Pending:
+    request: PublishRequest | None  # None once the message is finished
+    subject: str
+    order: int
+    size: int
+    give_up_at: float
+    answer: asyncio.Future[int] | Future[int]
+    receipt: Receipt | None
+    frame_size: int = 0
+    was_rejected: bool = False
+    doubts: int = 0  # the attempts that may have published the message
+
+
+@dataclass(slots=True)
+class _Frame:
+    request: PublishStreamRequest = field(default_factory=PublishStreamRequest)
+    size: int = 0
+
+
+@dataclass(slots=True)
+class _Pause:
+    """Holds a rejected subject's messages, so that they neither overtake each other nor delay other subjects."""
+
+    held: deque[Pending] = field(default_factory=deque)
+    until: float = 0
+    failure: BrokerError | None = None
+
+    def is_over(self, now: float) -> bool:
+        """Returns whether the retry delay has passed, or no message is waiting for it."""
+        return now >= self.until or all(message.request is None for message in self.held)
+
+
+class Outbox:
+    """Decides which messages to send next. Times are in seconds on a monotonic clock."""
+
+    def __init__(self, on_finish: Callable[[Pending, int | BrokerError], None]) -> None:
+        self._on_finish = on_finish
+        # The unfinished messages in call order, which is also deadline order. The other collections may still contain
+        # finished messages.
+        self.pending: OrderedDict[Pending, None] = OrderedDict()
+        self._paused: OrderedDict[str, _Pause] = OrderedDict()
+        # Below the default after a node has rejected a frame.
+        self._frame_limit = _FRAME_BYTES
+        # Why the previous stream ended, or None if a node has responded since.
+        self.failure: BrokerError | None = None
+        self.rewind()
+
+    def rewind(self) -> None:
+        """Queues all unfinished messages for a new stream."""
+        self.in_flight: dict[int, Pending] = {}
+        self._in_flight_by_subject: Counter[str] = Counter()
+        self._resumed: set[str] = set()
+        self._sent = self._answered = self._retry_bytes = 0
+        for pause in self._paused.values():
+            pause.held.clear()
+        self._unsent = deque(message for message in self.pending if not self._hold(message))
+
+    def add(self, message: Pending) -> None:
+        self.pending[message] = None
+        self._unsent.append(message)
+
+    def finish(self, message: Pending, result: int | BrokerError) -> None:
+        """Completes a message unless it is already finished. The message is not sent afterwards."""
+        if message.request is not None:
+            message.request = None
+            del self.pending[message]
+            self._on_finish(message, result)
+
+    def fail_all(self, failure: BrokerError) -> None:
+        for message in list(self.pending):
+            self.finish(message, failure)
+
+    def expire(self, now: float, node: str) -> None:
+        """Fails overdue messages with the last failure, unless that would hide that they may have been published."""
+        while (message := next(iter(self.pending), None)) and now >= message.give_up_at:
+            failure = self._paused.get(message.subject, self).failure
+            if not (failure and (failure.is_outage or (failure.is_transient and not message.doubts))):
+                failure = BrokerError(node, StatusCode.DEADLINE_EXCEEDED, "request timed out")
+            self.finish(message, failure)
+
+    def next_frame(self, now: float) -> tuple[PublishStreamRequest, int]:
+        """Returns the next frame and its size, which is 0 if there is nothing to send."""
+        frame = _Frame()
+        for subject, pause in list(self._paused.items()):
+            if subject not in self._in_flight_by_subject and pause.is_over(now) and self._retry_bytes < _FRAME_BYTES:
+                self._resume(subject, pause, frame)
+        while self._unsent and (self._hold(self._unsent[0]) or self._put(self._unsent[0], frame)):
+            self._unsent.popleft()
+        while self._resumed and frame.size and len(frame.request.resumed_subjects) < _FRAME_RESUMPTIONS:
+            frame.request.resumed_subjects.append(self._resumed.pop())
+        for i in range(len(frame.request.messages)):
+            self.in_flight[self._sent - i].frame_size = frame.size
+        return frame.request, frame.size
+
+    def _resume(self, subject: str, pause: _Pause, frame: _Frame) -> None:
+        """Resends rejected messages, with only one frame's worth in flight, because they may be rejected again. The
+        pause ends with the last rejected message."""
+        self._resumed.add(subject)
+        pause.held = deque(sorted(pause.held, key=attrgetter("order")))
+        while pause.held and pause.held[0].was_rejected:
+            if self._retry_bytes >= _FRAME_BYTES or not self._put(pause.held[0], frame):
+                return
+            pause.held.popleft()
+            self._paused.move_to_end(subject)  # the subjects take turns
+        del self._paused[subject]
+        self._unsent.extendleft(reversed(pause.held))
+
+    def _hold(self, message: Pending) -> bool:
+        """Sets a message aside if its subject is paused, and returns whether it did so."""
+        if pause := self._paused.get(message.subject):
+            pause.held.append(message)
+        return pause is not None
+
+    def _put(self, message: Pending, frame: _Frame) -> bool:
+        """Adds a message to the frame, or skips it if it is finished. Returns False if the frame is full."""
+        if message.request is None:
+            return True
+        if frame.size and frame.size + message.size > self._frame_limit:
+            return False
+        frame.request.messages.append(message.request)
+        frame.size += message.size
+        if message.subject in self._resumed:
+            self._resumed.remove(message.subject)
+            frame.request.resumed_subjects.append(message.subject)
+        self._sent += 1
+        self.in_flight[self._sent] = message
+        self._in_flight_by_subject[message.subject] += 1
+        self._retry_bytes += message.was_rejected * message.size
+        message.doubts += 1
+        return True
+
+    def settle(self, result: PublishResult, failure: BrokerError | None, now: float) -> None:
+        self._answered += 1
+        message = self.in_flight.pop(result.sequence or self._answered)  # nodes before 1.3 respond in order
+        if left := self._in_flight_by_subject.pop(message.subject) - 1:
+            self._in_flight_by_subject[message.subject] = left
+        self._retry_bytes -= message.was_rejected * message.size
+        if failure and (failure.is_outage or failure.code is StatusCode.RESOURCE_EXHAUSTED):
+            pause = self._paused.setdefault(message.subject, _Pause())
+            if failure.is_transient:
+                pause.failure, pause.until = failure, now + max(failure.retry_after, FIRST_PAUSE)
+                pause.held.append(message)
+                message.was_rejected = True
+                message.doubts -= not failure.is_outage
+                return
+        self.finish(message, failure or result.id)
+
+    def blame(self, failure: BrokerError, accepted: bool) -> None:
+        """Applies the failure of a stream. An accepted stream is retried after any failure, because its credential may
+        have been replaced since."""
+        self.failure = failure
+        sent = list(self.in_flight.values())
+        oversized = failure.code is StatusCode.RESOURCE_EXHAUSTED and failure.reason in ("", "BODY_TOO_LARGE")
+        if failure.is_transient:
+            for message in sent:
+                message.doubts -= not failure.is_outage
+        elif sent and (oversized or failure.code is StatusCode.INVALID_ARGUMENT):
+            # A node rejects an invalid frame after responding to earlier frames, but an oversized frame immediately.
+            suspect = max(sent, key=attrgetter("frame_size")) if oversized else sent[0]
+            self._frame_limit = suspect.frame_size // 2
+            if suspect.frame_size == suspect.size:
+                self._frame_limit = _FRAME_BYTES
+                self.finish(suspect, failure)
+        elif not accepted:
+            self.fail_all(failure)
