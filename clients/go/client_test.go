@@ -2,6 +2,7 @@ package raftbroker
 
 import (
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -169,4 +170,10 @@ func TestPausedSubjectResumesInOrderWithOneFrameInFlight(t *testing.T) {
 
 	reject(1)
 	expect("a", "a1")
+}
+
+func TestTruncatedResponseIsAnOutage(t *testing.T) {
+	if !errorOf(status.Error(codes.Internal, io.ErrUnexpectedEOF.Error()), "").isOutage() {
+		t.Error("isOutage() = false")
+	}
 }

@@ -38,8 +38,8 @@ func errorOf(err error, node string) *Error {
 	answer := status.Convert(err)
 	failure := &Error{Node: node, Code: answer.Code(), Message: answer.Message(), cause: err}
 	// Treat a stream reset as an outage. A proxy resets the stream when its upstream node fails, which gRPC reports as
-	// Internal.
-	if failure.Code == codes.Internal && strings.Contains(failure.Message, "RST_STREAM") {
+	// Internal. The same applies if an overloaded node ends a call in the middle of a message.
+	if failure.Code == codes.Internal && (strings.Contains(failure.Message, "RST_STREAM") || failure.Message == "unexpected EOF") {
 		failure.Code = codes.Unavailable
 	}
 	for _, detail := range answer.Details() {

@@ -1530,6 +1530,7 @@ type ChangeClusterRequest struct {
 	//	*ChangeClusterRequest_Finalize
 	//	*ChangeClusterRequest_Split
 	//	*ChangeClusterRequest_Replicas
+	//	*ChangeClusterRequest_AcceptClock
 	Change        isChangeClusterRequest_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1644,6 +1645,15 @@ func (x *ChangeClusterRequest) GetReplicas() int32 {
 	return 0
 }
 
+func (x *ChangeClusterRequest) GetAcceptClock() bool {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeClusterRequest_AcceptClock); ok {
+			return x.AcceptClock
+		}
+	}
+	return false
+}
+
 type isChangeClusterRequest_Change interface {
 	isChangeClusterRequest_Change()
 }
@@ -1691,6 +1701,12 @@ type ChangeClusterRequest_Replicas struct {
 	Replicas int32 `protobuf:"varint,8,opt,name=replicas,proto3,oneof"`
 }
 
+type ChangeClusterRequest_AcceptClock struct {
+	// Confirms that the nodes' clocks are right after a jump, so that the cluster time follows them now. A forward
+	// step expires messages, which cannot be undone. Must be true.
+	AcceptClock bool `protobuf:"varint,9,opt,name=accept_clock,json=acceptClock,proto3,oneof"`
+}
+
 func (*ChangeClusterRequest_Drain) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Activate) isChangeClusterRequest_Change() {}
@@ -1706,6 +1722,8 @@ func (*ChangeClusterRequest_Finalize) isChangeClusterRequest_Change() {}
 func (*ChangeClusterRequest_Split) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Replicas) isChangeClusterRequest_Change() {}
+
+func (*ChangeClusterRequest_AcceptClock) isChangeClusterRequest_Change() {}
 
 type MoveReplica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6881,7 +6899,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x0eShardPlacement\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x1a\n" +
 	"\breplicas\x18\x02 \x03(\tR\breplicas\x12%\n" +
-	"\x0ecritical_zones\x18\x03 \x03(\tR\rcriticalZones\"\x8d\x02\n" +
+	"\x0ecritical_zones\x18\x03 \x03(\tR\rcriticalZones\"\xb2\x02\n" +
 	"\x14ChangeClusterRequest\x12\x16\n" +
 	"\x05drain\x18\x01 \x01(\tH\x00R\x05drain\x12\x1c\n" +
 	"\bactivate\x18\x02 \x01(\tH\x00R\bactivate\x12\x18\n" +
@@ -6890,7 +6908,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x05pause\x18\x05 \x01(\bH\x00R\x05pause\x12\x1c\n" +
 	"\bfinalize\x18\x06 \x01(\bH\x00R\bfinalize\x12\x16\n" +
 	"\x05split\x18\a \x01(\x05H\x00R\x05split\x12\x1c\n" +
-	"\breplicas\x18\b \x01(\x05H\x00R\breplicasB\b\n" +
+	"\breplicas\x18\b \x01(\x05H\x00R\breplicas\x12#\n" +
+	"\faccept_clock\x18\t \x01(\bH\x00R\vacceptClockB\b\n" +
 	"\x06change\"k\n" +
 	"\vMoveReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12$\n" +
@@ -7577,6 +7596,7 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Finalize)(nil),
 		(*ChangeClusterRequest_Split)(nil),
 		(*ChangeClusterRequest_Replicas)(nil),
+		(*ChangeClusterRequest_AcceptClock)(nil),
 	}
 	file_raftbroker_admin_proto_msgTypes[19].OneofWrappers = []any{}
 	file_raftbroker_admin_proto_msgTypes[30].OneofWrappers = []any{}

@@ -194,7 +194,7 @@ class Publisher:
 
     async def _run(self) -> None:
         """Keeps reopening the stream while there are messages to send."""
-        while True:
+        while not self._task.cancelling():  # gRPC may replace a cancellation with the stream's error
             while not self._outbox.pending:
                 await self._await_signal()
                 self._retries = Retries(self._nodes)

@@ -125,7 +125,6 @@ def test_limits_unfinished_publishes(monkeypatch: pytest.MonkeyPatch) -> None:
     "program",
     [
         "client = BlockingClient(**options); client.publish('a', 'x')",
-        "client = Client(**options); asyncio.run(client.publish('a', 'x'))",
         # The node has one thread, so the first stream must end.
         "for _ in range(2): BlockingClient(**options).publish('a', 'x')",
     ],

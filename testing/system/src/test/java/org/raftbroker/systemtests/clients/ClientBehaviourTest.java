@@ -385,7 +385,8 @@ class ClientBehaviourTest {
     assertThat(client.ask("inspect", group, group + ".a")).isEqualTo("true 1 later 1");
     assertThat(client.ask("settle", 0, "ack")).isEqualTo("ok");
 
-    assertThat(client.ask("settle", 0, "ack")).startsWith("error LEASE_LOST");
+    assertThat(client.ask("settle", 0, "ack")).as("a repeated acknowledgement").isEqualTo("ok");
+    assertThat(client.ask("settle", 0, "extend")).startsWith("error LEASE_LOST");
     assertThat(admin.groups().describe(group).join().getBacklog()).isEqualTo(2);
     assertThat(atOnce(() -> client.ask("receive", "unknown", 1, 0, 0)))
         .startsWith("error GROUP_NOT_FOUND");
