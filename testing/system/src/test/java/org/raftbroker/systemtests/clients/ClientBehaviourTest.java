@@ -214,7 +214,7 @@ class ClientBehaviourTest {
     assertThat(atOnce(() -> client.publish(subject, "a"))).isEqualTo("1");
     assertThat(client.printed("finished")).isEmpty();
 
-    setQuota(Tenant.newBuilder());
+    setQuota(Tenant.newBuilder().setMaxSubjects(2));
     assertThat(client.await("finished " + group + ".second", 20)).containsOnly("true");
   }
 
@@ -227,7 +227,7 @@ class ClientBehaviourTest {
     assertThat(atOnce(() -> client.publish(group + ".second", "a")))
         .startsWith("error QUOTA_EXCEEDED");
 
-    setQuota(Tenant.newBuilder());
+    setQuota(Tenant.newBuilder().setMaxSubjects(2));
     assertThat(client.publish(group + ".second", "b")).isEqualTo("1");
   }
 
