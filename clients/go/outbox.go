@@ -211,21 +211,16 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 // have been replaced since.
 func (o *outbox) blame(failure *Error, accepted, failFast bool) {
 	o.failure = failure
-	var suspect *Pending
-	// A node rejects an invalid frame after responding to the earlier frames, but an oversized frame immediately.
-	oversized := failure.Code == codes.ResourceExhausted && (failure.Reason == "" || failure.Reason == "BODY_TOO_LARGE")
-	for _, sequence := range slices.Sorted(maps.Keys(o.inFlight)) {
-		message := o.inFlight[sequence]
-		if suspect == nil || (oversized && message.frameBytes > suspect.frameBytes) {
-			suspect = message
-		}
+	for _, message := range o.inFlight {
 		if failure.isTransient() && !failure.isOutage() {
 			message.doubts--
 		}
 	}
 	switch {
 	case failure.isTransient() && !failFast:
-	case suspect != nil && (oversized || failure.Code == codes.InvalidArgument):
+	case len(o.inFlight) > 0 && (failure.Code == codes.InvalidArgument || failure.Reason == "BODY_TOO_LARGE"):
+		// A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
+		suspect := o.inFlight[slices.Min(slices.Collect(maps.Keys(o.inFlight)))]
 		if o.frameLimit = suspect.frameBytes / 2; suspect.frameBytes == suspect.bytes {
 			o.frameLimit = frameBytes
 			o.finish(suspect, 0, failure)

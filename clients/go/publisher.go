@@ -4,7 +4,6 @@ import (
 	"container/list"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -22,9 +21,10 @@ import (
 )
 
 const (
-	// windowBytes limits the total size of in-flight messages. It is also the client-side size limit for one message:
-	// no node accepts a larger message, and sending it could break the stream.
+	// windowBytes limits the total size of in-flight messages.
 	windowBytes = 10 << 20
+	// messageBytes fits the highest configurable body size limit, and headers. A larger message would break the stream.
+	messageBytes = 8<<20 + 64<<10
 	// leastBytes is the minimum size charged per message against the byte limits. This caps the number of messages at
 	// 5,120 in flight and 256 per frame.
 	leastBytes = 2 << 10
@@ -150,9 +150,6 @@ func (p *Publisher) Close() error {
 // flight, and stops blocking when ctx is done. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
 	message, err := p.newMessage(ctx, subject, body, options)
-	if err == nil && message.bytes > windowBytes {
-		err = fmt.Errorf("the message has %d bytes, more than any node accepts", message.bytes)
-	}
 	if err == nil {
 		err = p.window.Acquire(ctx, message.bytes)
 	}
@@ -209,6 +206,10 @@ func (p *Publisher) newMessage(ctx context.Context, subject string, body []byte,
 	encoded, err := proto.Marshal(request)
 	request.Body = body
 	bytes := max(int64(len(encoded)+len(body)), leastBytes)
+	if bytes > messageBytes {
+		const text = "the message has %d bytes, more than any node accepts (%d); send less data"
+		err = errorOf(status.Errorf(codes.ResourceExhausted, text, bytes, messageBytes), p.client.nodes.config.Addresses[0])
+	}
 	return &Pending{request: request, subject: request.Subject, bytes: bytes, publisher: p, answered: make(chan struct{})}, err
 }
 

@@ -199,7 +199,7 @@ class Driver:
         TRACE.set({})
         options = ClientOptions(
             timeout=millis / 1000,
-            inject=lambda headers: headers.update(TRACE.get()),
+            inject=lambda headers: headers.update(TRACE.get({})),
             observe=lambda e: say("event", e.method, e.node, e.count, e.seconds > 0, e.error is None),
         )
         if secrets:

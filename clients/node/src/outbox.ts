@@ -211,13 +211,11 @@ export class Outbox {
   blame(failure: BrokerError, accepted: boolean): void {
     this.failure = failure;
     const { code, reason } = failure;
-    const sent = [...this.inFlight.values()];
-    const oversized = code === Code.ResourceExhausted && ["", "BODY_TOO_LARGE"].includes(reason);
+    const [suspect] = this.inFlight.values();
     if (failure.isTransient) {
-      sent.forEach((message) => (message.doubts -= failure.isOutage ? 0 : 1));
-    } else if (sent.length > 0 && (oversized || code === Code.InvalidArgument)) {
-      // A node rejects an invalid frame after responding to the earlier frames, but an oversized frame immediately.
-      const suspect = sent.reduce((a, b) => (oversized && b.frameBytes > a.frameBytes ? b : a));
+      this.inFlight.forEach((message) => (message.doubts -= failure.isOutage ? 0 : 1));
+    } else if (suspect && (code === Code.InvalidArgument || reason === "BODY_TOO_LARGE")) {
+      // A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
       this.frameLimit = suspect.frameBytes / 2;
       if (suspect.frameBytes === suspect.bytes) {
         this.frameLimit = FRAME_BYTES;

@@ -15,11 +15,11 @@ import { type Frame, Outbox } from "./outbox.js";
 import type { Requests } from "./requests.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
-/**
- * Limits the total size of in-flight messages. It is also the client-side size limit for one
- * message: no node accepts a larger message, and sending it could break the stream.
- */
+/** Limits the total size of in-flight messages. */
 const WINDOW_BYTES = 10 << 20;
+
+/** Fits the highest configurable body size limit, and headers. A larger message would break the stream. */
+const MESSAGE_BYTES = (8 << 20) + (64 << 10);
 
 /** Limits the total size of unfinished `Client.publish` calls, which cannot block their caller. */
 const BACKLOG_BYTES = 256 << 20;
@@ -42,6 +42,10 @@ const FAILOVER_INTERVAL_MILLIS = 2_000;
  */
 const LEADER_WAIT_MILLIS = 500;
 const LEADER_WAIT_INTERVAL_MILLIS = 10_000;
+
+function tooLarge(bytes: number): string {
+  return `the message has ${bytes} bytes, more than any node accepts (${MESSAGE_BYTES}); send less data`;
+}
 
 function bytesOf(request: PublishRequest): number {
   const withoutBody = toBinary(PublishRequestSchema, { ...request, body: new Uint8Array() });
@@ -125,8 +129,8 @@ export class Publisher {
   ): Promise<{ readonly id: Promise<number> }> {
     const request = this.requests.build(subject, body, options);
     const bytes = bytesOf(request);
-    if (bytes > WINDOW_BYTES) {
-      throw new RangeError(`the message has ${bytes} bytes, more than any node accepts`);
+    if (bytes > MESSAGE_BYTES) {
+      throw new RangeError(tooLarge(bytes));
     }
     await this.take(bytes);
     if (this.closed) {
@@ -148,6 +152,9 @@ export class Publisher {
       throw BrokerError.local(this.address, Code.Canceled, "the client is closed");
     }
     const bytes = bytesOf(request);
+    if (bytes > MESSAGE_BYTES) {
+      throw BrokerError.local(this.address, Code.ResourceExhausted, tooLarge(bytes));
+    }
     if (this.takenBytes + bytes > BACKLOG_BYTES) {
       const text =
         `unfinished publishes would total ${this.takenBytes + bytes} bytes, the limit is ${BACKLOG_BYTES}; ` +

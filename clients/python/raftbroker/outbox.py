@@ -176,13 +176,12 @@ class Outbox:
         have been replaced since."""
         self.failure = failure
         sent = list(self.in_flight.values())
-        oversized = failure.code is StatusCode.RESOURCE_EXHAUSTED and failure.reason in ("", "BODY_TOO_LARGE")
         if failure.is_transient:
             for message in sent:
                 message.doubts -= not failure.is_outage
-        elif sent and (oversized or failure.code is StatusCode.INVALID_ARGUMENT):
-            # A node rejects an invalid frame after responding to earlier frames, but an oversized frame immediately.
-            suspect = max(sent, key=attrgetter("frame_size")) if oversized else sent[0]
+        elif sent and (failure.code is StatusCode.INVALID_ARGUMENT or failure.reason == "BODY_TOO_LARGE"):
+            # A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
+            suspect = sent[0]
             self._frame_limit = suspect.frame_size // 2
             if suspect.frame_size == suspect.size:
                 self._frame_limit = _FRAME_BYTES

@@ -24,8 +24,12 @@ from raftbroker.requests import Requests
 from raftbroker.retries import LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
-"""Limits the total size of in-flight messages. It is also the client-side size limit for one message: no node accepts a
-larger message, and sending it could break the stream."""
+"""Limits the total size of in-flight messages."""
+
+_MESSAGE_BYTES = (8 << 20) + (64 << 10)
+"""Fits the highest configurable body size limit, and headers. A larger message would break the stream."""
+
+_TOO_LARGE = f"the message has %d bytes, more than any node accepts ({_MESSAGE_BYTES}); send less data"
 
 _BACKLOG_BYTES = 256 << 20
 """Limits the total size of unfinished `Client.publish` calls. Making a task wait would not free its message."""
@@ -124,8 +128,8 @@ class Publisher:
 
     async def _send(self, request: PublishRequest, answer: asyncio.Future[int] | Future[int], receipt: Receipt) -> None:
         size = request.ByteSize()
-        if size > _WINDOW_BYTES:
-            raise ValueError(f"the message has {size} bytes, more than any node accepts")
+        if size > _MESSAGE_BYTES:
+            raise ValueError(_TOO_LARGE % size)
         size = max(size, _LEAST_BYTES)
         await self._take(size)
         if self._task.done() or self._task.cancelling():
@@ -136,6 +140,8 @@ class Publisher:
     async def _call(self, request: PublishRequest) -> int:
         """Publishes a message and waits for its result. It bypasses the window, which a paused subject could fill."""
         size = max(request.ByteSize(), _LEAST_BYTES)
+        if size > _MESSAGE_BYTES:
+            raise BrokerError(self._address, grpc.StatusCode.RESOURCE_EXHAUSTED, _TOO_LARGE % size)
         if self._taken + size > _BACKLOG_BYTES:
             text = (
                 f"unfinished publishes would total {self._taken + size} bytes, the limit is {_BACKLOG_BYTES}; "

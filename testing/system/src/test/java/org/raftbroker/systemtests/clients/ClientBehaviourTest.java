@@ -252,7 +252,7 @@ class ClientBehaviourTest {
 
     client.send("fire", "tiny", 500);
     // These sizes exceed the limits of a body, a request and the transport.
-    for (int bytes : List.of(9 << 10, 3 << 20, 9 << 20)) {
+    for (int bytes : List.of(9 << 10, 3 << 20, 20 << 20)) {
       client.send("start", "small", 10, 5_000);
       client.send("start", "oversized", 1, bytes);
     }
