@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 01940952626c449242911baaab2e8b8e86821af91fb9582acf80bb6bae045549
+        checksum/envoy: c7309a8efec7c4feb62ed3a1a820cacd766b17c21e1aabe8777a76ebe115ac31
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
