@@ -71,6 +71,7 @@ class MetricsPageTest {
       metrics.watchUpgrade(() -> 1, () -> 0);
       metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);
+      metrics.watchWaitingPublishes(() -> 0);
       metrics.watchConnections("grpc", () -> 0, () -> 0);
       metrics.onCommitted(0, 1, 1, 1);
       metrics.onError("Publish", Status.Code.UNAVAILABLE, "NO_QUORUM");
