@@ -172,6 +172,24 @@ func TestPausedSubjectResumesInOrderWithOneFrameInFlight(t *testing.T) {
 	expect("a", "a1")
 }
 
+func TestUnavailableShardRarelyMovesAPublisherThatIsServed(t *testing.T) {
+	stored := &contract.PublishResult{Id: 1}
+	rejected := &contract.PublishResult{Error: status.New(codes.Unavailable, "").Proto()}
+	for _, test := range []struct {
+		other *contract.PublishResult
+		since time.Duration
+		moves bool
+	}{{stored, failoverInterval, false}, {stored, servedFailoverInterval, true}, {rejected, failoverInterval, true}} {
+		p := &Publisher{outbox: newOutbox(), retries: &retries{}, silence: time.NewTimer(time.Hour)}
+		p.outbox.inFlight = map[int64]*Pending{1: {subject: "a"}, 2: {subject: "b"}}
+		p.failedOverAt = time.Now().Add(-test.since)
+
+		if _, moves := p.settle([]*contract.PublishResult{test.other, rejected}, false); moves != test.moves {
+			t.Errorf("after %s and the result %v, moves = %t", test.since, test.other, moves)
+		}
+	}
+}
+
 func TestTruncatedResponseIsAnOutage(t *testing.T) {
 	if !errorOf(status.Error(codes.Internal, io.ErrUnexpectedEOF.Error()), "").isOutage() {
 		t.Error("isOutage() = false")

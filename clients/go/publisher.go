@@ -33,6 +33,8 @@ const (
 	publishTick = 20 * time.Millisecond
 	// failoverInterval limits how often an unavailable shard makes a publisher try another node.
 	failoverInterval = 2 * time.Second
+	// servedFailoverInterval applies instead while the node stores other messages, which a frozen next node would delay.
+	servedFailoverInterval = 15 * time.Second
 	// To switch to the leader without resending, a publisher stops sending until all results have arrived. It waits for
 	// at most leaderWait, once per leaderWaitInterval.
 	leaderWait         = 500 * time.Millisecond
@@ -69,8 +71,8 @@ type Publisher struct {
 	outbox          *outbox
 	closed, ticking bool
 	// address is the node of the current or last stream.
-	address                  string
-	failedOverAt, waitsUntil time.Time
+	address                            string
+	failedOverAt, storedAt, waitsUntil time.Time
 	// accepted is whether the current stream has received a response.
 	accepted bool
 	// silence is the timer that cancels the current stream if the node does not respond in time.
@@ -363,9 +365,11 @@ func (p *Publisher) settle(results []*contract.PublishResult, follows bool) (rep
 	p.retries.timeouts, p.accepted, p.outbox.failure = 0, true, nil
 	for _, result := range results {
 		var failure *Error
-		if result.Error != nil {
+		if result.Error == nil {
+			p.storedAt = now
+		} else {
 			failure = errorOf(status.ErrorProto(result.Error), p.address)
-			if failure.isOutage() && now.Sub(p.failedOverAt) >= failoverInterval {
+			if failure.isOutage() && p.mayFailOver(now) {
 				p.failedOverAt, reported, moves = now, failure, true
 			} else if !failure.isOutage() && !moves {
 				reported = failure
@@ -380,6 +384,13 @@ func (p *Publisher) settle(results []*contract.PublishResult, follows bool) (rep
 	p.watch()
 	p.signal()
 	return reported, moves
+}
+
+func (p *Publisher) mayFailOver(now time.Time) bool {
+	if now.Sub(p.storedAt) < failoverInterval {
+		return now.Sub(p.failedOverAt) >= servedFailoverInterval
+	}
+	return now.Sub(p.failedOverAt) >= failoverInterval
 }
 
 func (p *Publisher) nextFrame() *contract.PublishStreamRequest {

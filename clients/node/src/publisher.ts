@@ -36,6 +36,9 @@ const TICK_MILLIS = 20;
 /** Limits how often an unavailable shard makes a publisher try another node. */
 const FAILOVER_INTERVAL_MILLIS = 2_000;
 
+/** Applies instead while the node stores other messages, which a frozen next node would delay. */
+const SERVED_FAILOVER_INTERVAL_MILLIS = 15_000;
+
 /**
  * To switch to the leader without resending, a publisher stops sending until all results have
  * arrived. These values limit how long and how often it waits.
@@ -72,6 +75,7 @@ export class Publisher {
   private wake = () => {};
   private ticker: ReturnType<typeof setTimeout> | undefined;
   private failedOverAt = -Infinity;
+  private storedAt = -Infinity;
   private waitsUntil = -Infinity;
   /** Whether the current stream has received a response. */
   private accepted = false;
@@ -322,9 +326,11 @@ export class Publisher {
     for (const result of results) {
       const failure = result.error && BrokerError.refusal(result.error, this.address);
       this.outbox.settle(result, failure, now);
-      if (!failure?.isOutage) {
+      if (!failure) {
+        this.storedAt = now;
+      } else if (!failure.isOutage) {
         rejection ??= failure;
-      } else if (now - this.failedOverAt >= FAILOVER_INTERVAL_MILLIS) {
+      } else if (this.mayFailOver(now)) {
         this.failedOverAt = now;
         outage = failure;
       }
@@ -337,5 +343,11 @@ export class Publisher {
       this.waitsUntil = now + LEADER_WAIT_MILLIS;
     }
     return outage !== undefined || (follows && this.outbox.inFlight.size === 0);
+  }
+
+  private mayFailOver(now: number): boolean {
+    const isServed = now - this.storedAt < FAILOVER_INTERVAL_MILLIS;
+    const interval = isServed ? SERVED_FAILOVER_INTERVAL_MILLIS : FAILOVER_INTERVAL_MILLIS;
+    return now - this.failedOverAt >= interval;
   }
 }

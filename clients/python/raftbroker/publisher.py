@@ -44,6 +44,9 @@ _TICK = 0.02
 _FAILOVER_INTERVAL = 2.0
 """Limits how often an unavailable shard makes a publisher try another node."""
 
+_SERVED_FAILOVER_INTERVAL = 15.0
+"""Applies instead while the node stores other messages, which a frozen next node would delay."""
+
 _LEADER_WAIT, _LEADER_WAIT_INTERVAL = 0.5, 10.0
 """To switch to the leader without resending, a publisher stops sending until all results have arrived. These values
 limit how long and how often it waits."""
@@ -72,7 +75,7 @@ class Publisher:
         self._closing = self._ticking = False
         # The node of the current or last stream.
         self._address = nodes.current.address
-        self._failed_over_at = self._waits_until = -math.inf
+        self._failed_over_at = self._stored_at = self._waits_until = -math.inf
         # Whether the current stream has received a response.
         self._accepted = False
         self._wake = asyncio.Event()
@@ -283,9 +286,11 @@ class Publisher:
         for result in response.results:
             failure = BrokerError.refusal(result.error, node.address) if result.HasField("error") else None
             self._outbox.settle(result, failure, now)
-            if failure and not failure.is_outage:
+            if not failure:
+                self._stored_at = now
+            elif not failure.is_outage:
                 rejection = failure
-            elif failure and now - self._failed_over_at >= _FAILOVER_INTERVAL:
+            elif self._may_fail_over(now):
                 self._failed_over_at, outage = now, failure
         if outage or rejection:
             self._nodes.report(node, Event("PublishStream", node.address, error=outage or rejection))
@@ -293,6 +298,10 @@ class Publisher:
         if follows and now - self._waits_until >= _LEADER_WAIT_INTERVAL:
             self._waits_until = now + _LEADER_WAIT
         return outage is not None or (follows and not self._outbox.in_flight)
+
+    def _may_fail_over(self, now: float) -> bool:
+        is_served = now - self._stored_at < _FAILOVER_INTERVAL
+        return now - self._failed_over_at >= (_SERVED_FAILOVER_INTERVAL if is_served else _FAILOVER_INTERVAL)
 
     def _answer(self, message: Pending, answer: int | BrokerError) -> None:
         self._free(message.size)

@@ -46,6 +46,9 @@ final class PublishStream {
   /** Limits how often an unavailable shard moves the other shards' messages to another node. */
   private static final Duration SWITCH_INTERVAL = Duration.ofSeconds(2);
 
+  /** Applies instead while the node stores other messages, which a frozen next node would delay. */
+  private static final Duration SERVED_SWITCH_INTERVAL = Duration.ofSeconds(15);
+
   /** A node's minimum share of the timeout. An overloaded node responds once per second. */
   private static final Duration SHORTEST_SHARE = Duration.ofMillis(1500);
 
@@ -64,7 +67,8 @@ final class PublishStream {
   private @Nullable Attempt attempt;
   private boolean tickDue;
   private long nextOpenNanos = System.nanoTime();
-  private long nextSwitchNanos = System.nanoTime();
+  private long switchedNanos = System.nanoTime() - SERVED_SWITCH_INTERVAL.toNanos();
+  private long storedNanos = switchedNanos;
 
   PublishStream(Nodes nodes, ScheduledExecutorService thread, Timeouts times) {
     this.nodes = nodes;
@@ -133,6 +137,7 @@ final class PublishStream {
       PendingPublish message = queue.takeInFlight(result.getSequence());
       if (!result.hasError()) {
         rounds.reset();
+        storedNanos = now;
         message.id.complete(result.getId());
       } else {
         rejection = BrokerClientException.of(result.getError(), from.node);
@@ -143,7 +148,7 @@ final class PublishStream {
       nodes.report(ClientEvent.broken(METHOD, rejection));
     }
     if (switches) {
-      nextSwitchNanos = now + SWITCH_INTERVAL.toNanos();
+      switchedNanos = now;
       nodes.failed(from.node);
       endAttempt();
       queue.resume(now);
@@ -169,11 +174,16 @@ final class PublishStream {
       timeOut(message, why);
     }
     boolean isRetried = !message.id.isDone();
-    boolean switches = why.isOutage() && (now - nextSwitchNanos >= 0 || (isRetried && !canWait));
+    boolean switches = why.isOutage() && (maySwitch(now) || (isRetried && !canWait));
     if (why.isOutage() || why.code() == Status.Code.RESOURCE_EXHAUSTED) {
       queue.pause(message, isRetried && !switches ? retryNanos : now);
     }
     return switches;
+  }
+
+  private boolean maySwitch(long now) {
+    boolean isServed = now - storedNanos < SWITCH_INTERVAL.toNanos();
+    return now - switchedNanos >= (isServed ? SERVED_SWITCH_INTERVAL : SWITCH_INTERVAL).toNanos();
   }
 
   private void onBroken(BrokerClientException why) {
