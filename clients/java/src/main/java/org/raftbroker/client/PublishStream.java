@@ -129,6 +129,7 @@ final class PublishStream {
   private void onResults(Attempt from, PublishStreamResponse response) {
     long now = System.nanoTime();
     from.silentSinceNanos = now;
+    from.isAccepted = true;
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
     BrokerClientException rejection = null;
     boolean switches = false;
@@ -187,7 +188,10 @@ final class PublishStream {
   }
 
   private void onBroken(BrokerClientException why) {
-    boolean isHandled = !isWaiting() || queue.rejectFrame(why);
+    // The credential of an accepted call may have been replaced since, so try the current one.
+    boolean isRevoked =
+        why.code() == Status.Code.UNAUTHENTICATED && attempt != null && attempt.isAccepted;
+    boolean isHandled = isRevoked || !isWaiting() || queue.rejectFrame(why);
     endAttempt();
     if (isHandled) {
       return;
@@ -312,6 +316,7 @@ final class PublishStream {
     private long lastResultNanos;
     private int largestFrameBytes;
     private boolean isConnected;
+    private boolean isAccepted;
     // Whether the call only awaits its results, after which the stream moves to the leader.
     private boolean isLeaving;
 

@@ -50,6 +50,7 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
   private final com.google.rpc.Status failure;
   private final AtomicInteger failuresLeft;
   private final AtomicInteger calls = new AtomicInteger();
+  private final AtomicInteger revocationsLeft = new AtomicInteger();
   private final List<String> keys = new CopyOnWriteArrayList<>();
   private final Server server;
 
@@ -79,6 +80,11 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
 
   static FailingNode failing(int calls, com.google.rpc.Status failure) throws IOException {
     return new FailingNode(calls, failure);
+  }
+
+  /** Makes this many publish streams end with UNAUTHENTICATED at their next frame. */
+  void revokeStreams(int count) {
+    revocationsLeft.set(count);
   }
 
   String address() {
@@ -137,6 +143,10 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
     return new StreamObserver<>() {
       @Override
       public void onNext(PublishStreamRequest frame) {
+        if (revocationsLeft.getAndDecrement() > 0) {
+          response.onError(Code.UNAUTHENTICATED.toStatus().asRuntimeException());
+          return;
+        }
         PublishStreamResponse.Builder results = PublishStreamResponse.newBuilder();
         for (PublishRequest message : frame.getMessagesList()) {
           keys.add(message.getIdempotencyKey());

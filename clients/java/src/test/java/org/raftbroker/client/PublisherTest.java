@@ -43,6 +43,22 @@ final class PublisherTest {
     }
   }
 
+  /** Regression test: revoking a replaced API key failed all pending messages. */
+  @Test
+  void acceptedStreamIsReopenedOnceAfterItsCredentialIsRevoked() throws IOException {
+    try (FailingNode node = FailingNode.serving();
+        BrokerClient client = BrokerClient.connect(node.address())) {
+      client.publish("a", ByteString.EMPTY).join();
+
+      node.revokeStreams(1);
+      assertThat(client.publish("a", ByteString.EMPTY).join()).isEqualTo(1);
+
+      node.revokeStreams(2);
+      assertThatThrownBy(client.publish("a", ByteString.EMPTY)::join)
+          .hasMessageContaining("UNAUTHENTICATED");
+    }
+  }
+
   @Test
   void closingTheClientReportsItsUnreadFailures() {
     BrokerClient client = BrokerClient.connect("127.0.0.1:1");
