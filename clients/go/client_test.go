@@ -190,6 +190,29 @@ func TestUnavailableShardRarelyMovesAPublisherThatIsServed(t *testing.T) {
 	}
 }
 
+func TestSubjectsOfAQuotaWaitTogetherAndRetryTheOldestMessage(t *testing.T) {
+	o, now := newOutbox(), time.Now()
+	quota := &Error{Code: codes.ResourceExhausted, Reason: "QUOTA_EXCEEDED", RetryAfter: time.Second}
+	for _, subject := range []string{"a", "b", "c"} {
+		o.add(&Pending{request: &contract.PublishRequest{Subject: subject}, subject: subject, bytes: frameBytes})
+		o.nextFrame(now)
+		o.settle(&contract.PublishResult{}, quota, now)
+	}
+
+	var sent string
+	for range 6 {
+		now = now.Add(time.Second / 2)
+		if frame, bytes := o.nextFrame(now); bytes > 0 {
+			sent += frame.Messages[0].Subject
+			o.settle(&contract.PublishResult{}, quota, now)
+		}
+	}
+
+	if sent != "aaa" {
+		t.Errorf("sent %s, want aaa", sent)
+	}
+}
+
 func TestTruncatedResponseIsAnOutage(t *testing.T) {
 	if !errorOf(status.Error(codes.Internal, io.ErrUnexpectedEOF.Error()), "").isOutage() {
 		t.Error("isOutage() = false")

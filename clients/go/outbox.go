@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -29,6 +30,8 @@ type outbox struct {
 	added   uint64
 	unsent  []*Pending
 	paused  map[string]*pause
+	// quotas holds when to retry each exceeded quota, by its description. A quota's subjects share this time.
+	quotas map[string]time.Time
 	// frameLimit is below frameBytes after a node has rejected a frame.
 	frameLimit int64
 	// failure is why the previous stream ended, or nil if a node has responded since.
@@ -48,9 +51,14 @@ type pause struct {
 	failure *Error
 }
 
-// isOver returns whether the retry delay has passed, or no message is waiting for it.
-func (p *pause) isOver(now time.Time) bool {
-	return !now.Before(p.until) || !slices.ContainsFunc(p.held, func(m *Pending) bool { return !m.isFinished() })
+func (p *pause) awaitsQuota() bool { return p.failure != nil && p.failure.Reason == "QUOTA_EXCEEDED" }
+
+// rank orders the retries. A quota serves its oldest messages first, which would otherwise time out.
+func (p *pause) rank() uint64 {
+	if p.awaitsQuota() && len(p.held) > 0 {
+		return p.held[0].order
+	}
+	return math.MaxUint64
 }
 
 type frame struct {
@@ -59,7 +67,7 @@ type frame struct {
 }
 
 func newOutbox() *outbox {
-	o := &outbox{paused: map[string]*pause{}, frameLimit: frameBytes}
+	o := &outbox{paused: map[string]*pause{}, quotas: map[string]time.Time{}, frameLimit: frameBytes}
 	o.rewind()
 	return o
 }
@@ -98,9 +106,9 @@ func (o *outbox) timeoutOf(message *Pending, node string) *Error {
 // nextFrame returns the next frame and its size, which is 0 if there is nothing to send.
 func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64) {
 	frame := &frame{}
-	for subject, pause := range o.paused {
-		if o.inFlightBySubject[subject] == 0 && pause.isOver(now) && o.retryBytes < frameBytes {
-			o.resume(subject, pause, frame)
+	for _, subject := range o.due(now) {
+		if o.retryBytes < frameBytes {
+			o.resume(subject, o.paused[subject], frame)
 		}
 	}
 	for ; len(o.unsent) > 0; o.unsent = o.unsent[1:] {
@@ -118,6 +126,29 @@ func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64
 		o.inFlight[o.sent-int64(i)].frameBytes = frame.bytes
 	}
 	return &frame.PublishStreamRequest, frame.bytes
+}
+
+// due returns the paused subjects that may be retried, in order.
+func (o *outbox) due(now time.Time) (subjects []string) {
+	if o.retryBytes >= frameBytes {
+		return nil
+	}
+	for subject, pause := range o.paused {
+		if o.inFlightBySubject[subject] == 0 && o.isOver(pause, now) {
+			subjects = append(subjects, subject)
+		}
+	}
+	slices.SortFunc(subjects, func(a, b string) int { return cmp.Compare(o.paused[a].rank(), o.paused[b].rank()) })
+	return subjects
+}
+
+// isOver returns whether the retry delay has passed, or no message is waiting for it.
+func (o *outbox) isOver(pause *pause, now time.Time) bool {
+	until := pause.until
+	if pause.awaitsQuota() {
+		until = o.quotas[pause.failure.Message]
+	}
+	return !now.Before(until) || !slices.ContainsFunc(pause.held, func(m *Pending) bool { return !m.isFinished() })
 }
 
 // resume resends rejected messages, with only one frame's worth in flight, because they may be rejected again. The pause
@@ -203,6 +234,9 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	}
 	pause := o.paused[message.subject]
 	pause.failure, pause.until = failure, now.Add(max(failure.RetryAfter, firstPause))
+	if pause.awaitsQuota() && !now.Before(o.quotas[failure.Message]) {
+		o.quotas[failure.Message] = pause.until
+	}
 	message.wasRejected = true
 	o.hold(message)
 }

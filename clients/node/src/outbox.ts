@@ -36,6 +36,13 @@ interface Pause {
   held: Pending[];
   until: number;
   failure?: BrokerError;
+  /** The description of the exceeded quota, if any. */
+  quota: string;
+}
+
+/** Orders the retries. A quota serves its oldest messages first, which would otherwise time out. */
+function rankOf({ quota, held }: Pause): number {
+  return quota && held[0] ? held[0].order : Number.MAX_SAFE_INTEGER;
 }
 
 /** Removes leading messages for as long as `take` accepts them. */
@@ -59,6 +66,8 @@ export class Outbox {
   private added = 0;
   private unsent: Pending[] = [];
   private readonly paused = new Map<string, Pause>();
+  /** When to retry each exceeded quota. A quota's subjects share this time. */
+  private readonly quotas = new Map<string, number>();
   /** Below the default after a node has rejected a frame. */
   private frameLimit = FRAME_BYTES;
 
@@ -114,9 +123,8 @@ export class Outbox {
   /** Returns the next frame, whose size is 0 if there is nothing to send. */
   nextFrame(now: number): Frame {
     const frame: Frame = { messages: [], resumedSubjects: [], bytes: 0 };
-    for (const [subject, pause] of this.paused) {
-      const isOver = now >= pause.until || !pause.held.some(({ content }) => content);
-      if (!this.inFlightBySubject.has(subject) && isOver && this.mayRetry) {
+    for (const [subject, pause] of this.mayRetry ? this.due(now) : []) {
+      if (!this.inFlightBySubject.has(subject) && this.mayRetry) {
         this.resume(subject, pause, frame);
       }
     }
@@ -128,6 +136,15 @@ export class Outbox {
     }
     frame.messages.forEach((_, i) => (this.inFlight.get(this.sent - i)!.frameBytes = frame.bytes));
     return frame;
+  }
+
+  /** Returns the pauses whose retry delay has passed, or for which no message is waiting. */
+  private due(now: number): [string, Pause][] {
+    const isOver = ({ quota, until, held }: Pause) =>
+      now >= (this.quotas.get(quota) ?? until) || !held.some(({ content }) => content);
+    return [...this.paused]
+      .filter(([, pause]) => isOver(pause))
+      .sort(([, a], [, b]) => rankOf(a) - rankOf(b));
   }
 
   /** Only one frame's worth of rejected messages may be in flight, because they may be rejected again. */
@@ -190,11 +207,15 @@ export class Outbox {
     this.inFlight.delete(sequence);
     this.count(message, -1);
     if (failure?.isOutage || failure?.code === Code.ResourceExhausted) {
-      const pause = this.paused.get(message.subject) ?? { held: [], until: 0 };
+      const pause = this.paused.get(message.subject) ?? { held: [], until: 0, quota: "" };
       this.paused.set(message.subject, pause);
       if (failure.isTransient) {
         pause.failure = failure;
         pause.until = now + Math.max(failure.retryAfterMillis, FIRST_PAUSE_MILLIS);
+        pause.quota = failure.reason === "QUOTA_EXCEEDED" ? failure.message : "";
+        if (pause.quota && now >= (this.quotas.get(pause.quota) ?? now)) {
+          this.quotas.set(pause.quota, pause.until);
+        }
         pause.held.push(message);
         message.wasRejected = true;
         message.doubts -= failure.isOutage ? 0 : 1;

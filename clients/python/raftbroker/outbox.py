@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections import Counter, OrderedDict, deque
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -50,10 +51,15 @@ class _Pause:
     held: deque[Pending] = field(default_factory=deque)
     until: float = 0
     failure: BrokerError | None = None
+    quota: str = ""  # the description of the exceeded quota, if any
 
-    def is_over(self, now: float) -> bool:
+    def is_over(self, now: float, quotas: dict[str, float]) -> bool:
         """Returns whether the retry delay has passed, or no message is waiting for it."""
-        return now >= self.until or all(message.request is None for message in self.held)
+        return now >= quotas.get(self.quota, self.until) or all(message.request is None for message in self.held)
+
+    def rank(self) -> float:
+        """Orders the retries. A quota serves its oldest messages first, which would otherwise time out."""
+        return self.held[0].order if self.quota and self.held else math.inf
 
 
 class Outbox:
@@ -65,6 +71,8 @@ class Outbox:
         # finished messages.
         self.pending: OrderedDict[Pending, None] = OrderedDict()
         self._paused: OrderedDict[str, _Pause] = OrderedDict()
+        # When to retry each exceeded quota. A quota's subjects share this time.
+        self._quotas: dict[str, float] = {}
         # Below the default after a node has rejected a frame.
         self._frame_limit = _FRAME_BYTES
         # Why the previous stream ended, or None if a node has responded since.
@@ -107,8 +115,8 @@ class Outbox:
     def next_frame(self, now: float) -> tuple[PublishStreamRequest, int]:
         """Returns the next frame and its size, which is 0 if there is nothing to send."""
         frame = _Frame()
-        for subject, pause in list(self._paused.items()):
-            if subject not in self._in_flight_by_subject and pause.is_over(now) and self._retry_bytes < _FRAME_BYTES:
+        for subject, pause in self._due(now):
+            if subject not in self._in_flight_by_subject and self._retry_bytes < _FRAME_BYTES:
                 self._resume(subject, pause, frame)
         while self._unsent and (self._hold(self._unsent[0]) or self._put(self._unsent[0], frame)):
             self._unsent.popleft()
@@ -117,6 +125,12 @@ class Outbox:
         for i in range(len(frame.request.messages)):
             self.in_flight[self._sent - i].frame_size = frame.size
         return frame.request, frame.size
+
+    def _due(self, now: float) -> list[tuple[str, _Pause]]:
+        if self._retry_bytes >= _FRAME_BYTES:
+            return []
+        due = [(subject, pause) for subject, pause in self._paused.items() if pause.is_over(now, self._quotas)]
+        return sorted(due, key=lambda entry: entry[1].rank())
 
     def _resume(self, subject: str, pause: _Pause, frame: _Frame) -> None:
         """Resends rejected messages, with only one frame's worth in flight, because they may be rejected again. The
@@ -165,6 +179,9 @@ class Outbox:
             pause = self._paused.setdefault(message.subject, _Pause())
             if failure.is_transient:
                 pause.failure, pause.until = failure, now + max(failure.retry_after, FIRST_PAUSE)
+                pause.quota = failure.message if failure.reason == "QUOTA_EXCEEDED" else ""
+                if pause.quota and now >= self._quotas.get(pause.quota, now):
+                    self._quotas[pause.quota] = pause.until
                 pause.held.append(message)
                 message.was_rejected = True
                 message.doubts -= not failure.is_outage

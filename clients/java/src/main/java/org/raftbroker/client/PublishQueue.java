@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 import io.grpc.Status.Code;
 import java.util.ArrayDeque;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,6 +33,8 @@ final class PublishQueue {
   // Rejected messages that are due. They are sent first, even if their subject is still paused.
   private final Queue<PendingPublish> retries = new ArrayDeque<>();
   private final Map<String, Pause> pauses = new LinkedHashMap<>();
+  // When to retry each exceeded quota. A quota's subjects share this time.
+  private final Map<String, Long> quotas = new HashMap<>();
   private int frameLimit = MAX_FRAME_MESSAGES;
 
   // The state of the current call.
@@ -39,7 +42,13 @@ final class PublishQueue {
   private final Set<String> resumed = new HashSet<>();
   private long sequence;
 
-  private record Pause(long untilNanos, Queue<PendingPublish> held) {}
+  /** A paused subject. {@code quota} describes the exceeded quota, if any. */
+  private record Pause(long untilNanos, @Nullable String quota, Queue<PendingPublish> held) {
+    /** A quota serves its oldest messages first, which would otherwise time out. */
+    long rank() {
+      return quota == null || held.isEmpty() ? Long.MAX_VALUE : held.element().callOrder;
+    }
+  }
 
   void add(PendingPublish message) {
     Pause pause = pauses.get(message.subject());
@@ -104,10 +113,18 @@ final class PublishQueue {
 
   /** Holds a rejected message, and the later messages of its subject, until the given time. */
   void pause(PendingPublish rejected, long untilNanos) {
+    BrokerClientException why = rejected.lastRejection;
+    String quota =
+        why != null && why.reason().equals("QUOTA_EXCEEDED") && !rejected.id.isDone()
+            ? why.getMessage()
+            : null;
+    if (quota != null) {
+      quotas.putIfAbsent(quota, untilNanos);
+    }
     pauses.compute(
         rejected.subject(),
         (subject, old) ->
-            new Pause(untilNanos, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
+            new Pause(untilNanos, quota, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
     add(rejected);
   }
 
@@ -116,14 +133,15 @@ final class PublishQueue {
    * frame, because the node may reject it again.
    */
   void resume(long nowNanos) {
+    quotas.values().removeIf(untilNanos -> nowNanos - untilNanos >= 0);
     if (pauses.isEmpty() || !retries.isEmpty()) {
       return;
     }
     Set<String> busy = inFlight.values().stream().map(PendingPublish::subject).collect(toSet());
     long bytes = 0;
-    for (String subject : List.copyOf(pauses.keySet())) {
+    for (String subject : due(nowNanos)) {
       Pause pause = Objects.requireNonNull(pauses.get(subject));
-      if (nowNanos - pause.untilNanos < 0 || busy.contains(subject)) {
+      if (busy.contains(subject)) {
         continue;
       }
       resumed.add(subject);
@@ -139,6 +157,20 @@ final class PublishQueue {
       pauses.remove(subject);
       waiting.addAll(pause.held);
     }
+  }
+
+  private List<String> due(long nowNanos) {
+    return pauses.entrySet().stream()
+        .filter(entry -> isOver(entry.getValue(), nowNanos))
+        .sorted(Comparator.comparingLong(entry -> entry.getValue().rank()))
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private boolean isOver(Pause pause, long nowNanos) {
+    return pause.quota == null
+        ? nowNanos - pause.untilNanos >= 0
+        : !quotas.containsKey(pause.quota);
   }
 
   /**
