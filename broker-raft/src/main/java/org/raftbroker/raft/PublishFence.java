@@ -29,16 +29,18 @@ public final class PublishFence {
 
   /** Fences the subjects of messages that may not have been published. */
   public synchronized void fence(List<NewMessage> messages, BrokerException cause) {
-    for (NewMessage message : messages) {
-      if (!fenced.containsKey(message.subject())) {
-        int bytes = SUBJECT_BYTES + Character.BYTES * message.subject().name().length();
-        if (failure == null || !isAlike(failure, cause)) {
-          failure = cause;
-          bytes += CAUSE_BYTES;
-        }
-        fenced.put(message.subject(), new Fenced(failure, bytes));
-        heapBytes += bytes;
+    messages.forEach(message -> fence(message.subject(), cause));
+  }
+
+  public synchronized void fence(Subject subject, BrokerException cause) {
+    if (!fenced.containsKey(subject)) {
+      int bytes = SUBJECT_BYTES + Character.BYTES * subject.name().length();
+      if (failure == null || !isAlike(failure, cause)) {
+        failure = cause;
+        bytes += CAUSE_BYTES;
       }
+      fenced.put(subject, new Fenced(failure, bytes));
+      heapBytes += bytes;
     }
   }
 

@@ -13,6 +13,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.raft.PublishFence;
@@ -37,6 +38,10 @@ final class PublishFrame implements PublishResults {
   private final Map<Shard, PublishPart> byShard = new LinkedHashMap<>();
   private final PublishPart rejected;
   private final int messages;
+
+  // Fenced only after the frame is submitted, because a shard rejects a whole part if any of its
+  // subjects is fenced.
+  private final Map<Subject, BrokerException> overQuota = new LinkedHashMap<>();
 
   /**
    * Validates the messages without publishing them. An invalid message gets its error as its
@@ -118,24 +123,25 @@ final class PublishFrame implements PublishResults {
       if (firstSequence == 0) {
         throw exceeded;
       }
-      fence.fence(List.of(message), exceeded);
+      fence.fence(message.subject(), exceeded);
     }
   }
 
   /** Charges a message to its quotas and adds it to its shard's part, or rejects it. */
   private void admit(Valid valid, PublishRequest request) {
-    BrokerException earlier = fence.causeOf(valid.message.subject());
+    Subject subject = valid.message.subject();
+    BrokerException earlier = overQuota.getOrDefault(subject, fence.causeOf(subject));
     if (earlier != null) {
       rejected.reject(valid.position, earlier);
       return;
     }
     try {
-      node.quotas.store(valid.message.subject(), request);
+      node.quotas.store(subject, request);
       byShard
           .computeIfAbsent(valid.shard, shard -> new PublishPart(firstSequence, arrivedNanos))
           .add(valid.position, valid.message);
     } catch (BrokerException exceeded) {
-      fence.fence(List.of(valid.message), exceeded);
+      overQuota.put(subject, exceeded);
       rejected.reject(valid.position, exceeded);
     }
   }
@@ -163,6 +169,8 @@ final class PublishFrame implements PublishResults {
           }
         };
     byShard.forEach((shard, part) -> part.publish(shard, fence, node.tracer, completed));
+    overQuota.forEach(fence::fence);
+    overQuota.clear();
     if (rejected.messages() > 0) {
       completed.accept(rejected);
     }

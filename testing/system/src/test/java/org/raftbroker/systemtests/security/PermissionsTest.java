@@ -45,6 +45,7 @@ import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.Settlement;
@@ -389,6 +390,19 @@ class PermissionsTest {
 
     soon.ignoreExceptionsInstanceOf(StatusRuntimeException.class)
         .until(() -> second.publish("small.b", "x") == 1);
+  }
+
+  /** Regression test: the shard rejected all messages of the batch, also those of other tenants. */
+  @Test
+  void batchThatReachesAStorageQuotaKeepsItsEarlierMessages() {
+    cluster.tenant("filling", Tenant.newBuilder().setMaxStoredBytes(1));
+    var message = PublishRequest.newBuilder().setSubject("filling.a");
+    var batch = PublishBatchRequest.newBuilder().addMessages(message).addMessages(message);
+
+    var response = cluster.nodes.client(1).broker(TIMEOUT).publishBatch(batch.build());
+
+    assertThat(response.getResults(0).getId()).isEqualTo(1);
+    assertThat(response.getResults(1).getError().getMessage()).contains("1 stored bytes");
   }
 
   @Test
