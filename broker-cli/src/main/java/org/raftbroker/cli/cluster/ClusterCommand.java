@@ -363,7 +363,9 @@ public final class ClusterCommand implements Callable<Integer> {
           "if the clocks are ahead, messages expire early and cannot be recovered");
     }
     change(ChangeClusterRequest.newBuilder().setAcceptClock(true), RetryPolicy.ALWAYS);
-    parent.print("the cluster time now follows the nodes' clocks", Json.object("accepted", true));
+    parent.print(
+        "the cluster time will follow the nodes' clocks within a few seconds",
+        Json.object("accepted", true));
   }
 
   private void awaitLevel(int level) throws InterruptedException {

@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
@@ -174,24 +175,28 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /**
-   * Regression test: rejected frames retained their decompressed bodies until their response was
-   * sent.
-   */
+  /** The decompressed frames would exceed the heap. */
   @Test
-  void rejectedStreamFramesFreeTheirBodies() throws IOException {
-    Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 120);
+  void waitingStreamFramesStayCompressed() throws IOException {
+    Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 60);
+    // The noise keeps the node from throttling the frames as compression bombs.
+    byte[] noise = new byte[45_000];
+    new Random(1).nextBytes(noise);
+    ByteString body = ByteString.copyFrom(noise).concat(LARGEST_BODY.substring(noise.length));
     byte[] request =
         compressed(
             PublishStreamRequest.newBuilder()
-                .addMessages(LARGE.toBuilder().setSubject("flood"))
+                .addMessages(PublishRequest.newBuilder().setSubject("flood").setBody(body))
                 .build());
 
-    for (int call = 0; call < 120; call++) {
-      connection.write(DATA, END_STREAM, 2 * call + 1, request);
+    for (int call = 0; call < 60; call++) {
+      for (int from = 0; from < request.length; from += 16_000) {
+        connection.send(
+            call, Arrays.copyOfRange(request, from, Math.min(request.length, from + 16_000)));
+      }
     }
-    connection.readResponses(120, 1);
 
+    connection.readResponses(60, 1);
     assertOthersAreServed();
   }
 
