@@ -494,6 +494,7 @@ final class ArchitectureTest {
   static final ArchRule transport =
       mayDependOn(
           "server.transport",
+          "com.google.rpc",
           GRPC,
           NETTY,
           PROTOBUF,

@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.ConfigSection;
+import org.raftbroker.config.MemoryPlan;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.RaftConfig;

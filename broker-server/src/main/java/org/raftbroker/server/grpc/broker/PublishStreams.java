@@ -160,8 +160,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
       call.sendHeaders(new Metadata());
       if (isUnordered) {
-        seenReleases = pending.releases();
-        timer = loop.scheduleWithFixedDelay(this::sendHeartbeat, 1, 1, TimeUnit.SECONDS);
+        sendHeartbeat();
       }
       continueReading();
     }
@@ -244,6 +243,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         call.sendMessage(new Encoded());
       }
       seenReleases = releases;
+      if (!closed) {
+        timer = loop.schedule(this::sendHeartbeat, 1, TimeUnit.SECONDS);
+      }
     }
 
     private void endIfFenced() {

@@ -1,4 +1,4 @@
-package org.raftbroker.server.config;
+package org.raftbroker.config;
 
 import static org.raftbroker.config.ConfigSection.MIB;
 
@@ -51,20 +51,20 @@ public record MemoryPlan(
         heapBytes / 4);
   }
 
-  static long maxSettings(long heapBytes) {
+  public static long maxSettings(long heapBytes) {
     return heapBytes / 3 * 2;
   }
 
-  static long defaultLog(long heapBytes) {
+  public static long defaultLog(long heapBytes) {
     return wholeMebibytes(heapBytes / 8);
   }
 
-  static long defaultTail(long heapBytes) {
+  public static long defaultTail(long heapBytes) {
     return wholeMebibytes(heapBytes / 14);
   }
 
   /** The default is capped, because a longer queue adds only latency. */
-  static long defaultPublishes(long heapBytes) {
+  public static long defaultPublishes(long heapBytes) {
     return Math.min(wholeMebibytes(heapBytes / 14), 64L * MIB);
   }
 
