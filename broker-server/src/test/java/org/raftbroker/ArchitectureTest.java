@@ -494,7 +494,7 @@ final class ArchitectureTest {
   static final ArchRule transport =
       mayDependOn(
           "server.transport",
-          "com.google.rpc",
+          RICH_ERRORS,
           GRPC,
           NETTY,
           PROTOBUF,
