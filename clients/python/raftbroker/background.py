@@ -7,6 +7,7 @@ import asyncio
 import gc
 import os
 import threading
+import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from typing import TypeVar
@@ -20,6 +21,9 @@ _Result = TypeVar("_Result")
 
 _FORK_SECONDS = 5.0
 """Maximum time that a fork waits for the event loop, which may be blocked by a callback."""
+
+_RELEASE_SECONDS = 2.0
+"""Maximum time that a fork waits for gRPC to release a cancelled publish stream, which it does asynchronously."""
 
 
 class Background:
@@ -72,14 +76,18 @@ class Background:
         paused: Future[None] = Future()
 
         async def pause() -> None:
+            nodes = [node for client in list(self.clients) for node in client._nodes.all]
+            deadline = time.monotonic() + (_RELEASE_SECONDS if any(node.calls for node in nodes) else 0)
             for client in list(self.clients):
                 await client._end_idle_stream()
-            nodes = [node for client in list(self.clients) for node in client._nodes.all]
             if not any(node.calls for node in nodes):
                 for node in nodes:
                     await node.disconnect()
                 await asyncio.sleep(0)  # the loop still holds the last call
                 if is_grpc_running():
+                    gc.collect()
+                while is_grpc_running() and time.monotonic() < deadline:
+                    await asyncio.sleep(0.005)
                     gc.collect()
             paused.set_result(None)
             forked.wait(_FORK_SECONDS)
