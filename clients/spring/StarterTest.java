@@ -154,7 +154,7 @@ class StarterTest {
     public void book(Delivery delivery) throws InterruptedException {
       database.update("insert into attempts values (?)", delivery.attempt());
       if (delivery.attempt() == 1) {
-        Thread.sleep(Long.MAX_VALUE);
+        Thread.sleep(Long.MAX_VALUE); // hangs until the client interrupts the handler
       }
     }
   }

@@ -85,7 +85,7 @@ final class ListenerContainer {
           log.warn("the listener of %s is waiting for raftbroker.addresses: %s".formatted(name, e));
         }
         startup.complete(false);
-        Thread.sleep(RETRY_DELAY.toMillis());
+        Thread.sleep(RETRY_DELAY.toMillis()); // avoids a busy loop during an outage
       }
     }
   }
