@@ -12,9 +12,12 @@ from google.rpc.status_pb2 import Status
 # CANCELLED counts as an outage, because calls to a killed node end with that status.
 _OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED}
 
+WRITE_FAILED = "Internal error from Core"
+"""The message that replaces a call's real status if the call ends during a write."""
+
 # Matches the INTERNAL errors that indicate an outage: the connection broke while a message was being written, or a
 # proxy reset the stream after its upstream node failed.
-_BROKEN = re.compile("^Internal error from Core|RST_STREAM")
+_BROKEN = re.compile(f"^{WRITE_FAILED}|RST_STREAM")
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
 

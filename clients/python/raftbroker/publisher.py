@@ -14,7 +14,7 @@ from typing import Self, Unpack
 import grpc
 
 from raftbroker.contract.broker_pb2 import PublishRequest, PublishStreamRequest, PublishStreamResponse
-from raftbroker.errors import BrokerError
+from raftbroker.errors import WRITE_FAILED, BrokerError
 from raftbroker.failures import Answer, Receipt, UnreadFailures, preserving
 from raftbroker.node import Node
 from raftbroker.nodes import Nodes
@@ -260,6 +260,8 @@ class Publisher:
         if (now := time.monotonic()) < self._waits_until:
             return None
         owes_answer = bool(self._outbox.in_flight)
+        if owes_answer and self._outbox.failure and self._outbox.failure.message == WRITE_FAILED:
+            return None  # another write could hide the node's error again
         frame, size = self._outbox.next_frame(now)
         self._largest = max(self._largest, size)
         if not owes_answer:

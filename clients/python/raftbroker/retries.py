@@ -8,7 +8,7 @@ import time
 
 import grpc
 
-from raftbroker.errors import BrokerError
+from raftbroker.errors import WRITE_FAILED, BrokerError
 from raftbroker.nodes import Nodes
 
 FIRST_PAUSE = 0.1
@@ -63,7 +63,7 @@ class Retries:
         if not failure.is_outage:
             return failure.retry_after
         self._failures += 1
-        self._absences += failure.code is grpc.StatusCode.UNAVAILABLE
+        self._absences += failure.code is grpc.StatusCode.UNAVAILABLE and failure.message != WRITE_FAILED
         self.timeouts += failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
         if self._failures % len(self._nodes):
             return 0.0

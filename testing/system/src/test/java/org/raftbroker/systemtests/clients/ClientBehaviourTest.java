@@ -248,9 +248,13 @@ class ClientBehaviourTest {
   @Test
   void rejectedFrameFailsOnlyItsOversizedMessage(@TempDir Path directory) {
     var spec = new ClusterSpec(1, 1, "limits: {maxBodyBytes: 8KiB, maxBatchMessages: 20}");
-    client.connect("127.0.0.1:" + own.start(spec, directory).node(1).place().grpcPort());
+    String node = "127.0.0.1:" + own.start(spec, directory).node(1).place().grpcPort();
+    // Repeated, because the rejection of a client's first frame races with its next write.
+    for (int i = 0; i < 10; i++) {
+      client.connect(node);
+      assertThat(client.ask("fire", "tiny", 500)).isEqualTo("ok");
+    }
 
-    client.send("fire", "tiny", 500);
     // These sizes exceed the limits of a body, a request and the transport.
     for (int bytes : List.of(9 << 10, 3 << 20, 20 << 20)) {
       client.send("start", "small", 10, 5_000);
