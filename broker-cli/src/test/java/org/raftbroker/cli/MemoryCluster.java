@@ -80,7 +80,8 @@ public final class MemoryCluster {
       case REMOVE -> become(request.getRemove(), State.LEAVING);
       case MOVE -> move(request.getMove());
       case PAUSE -> paused = request.getPause();
-      case FINALIZE, SPLIT, REPLICAS, CHANGE_NOT_SET -> throw new AssertionError("no change");
+      case FINALIZE, SPLIT, REPLICAS, ACCEPT_CLOCK, CHANGE_NOT_SET ->
+          throw new AssertionError("no change");
     }
     version++;
     return describe(askedId);
