@@ -22,7 +22,7 @@ import org.raftbroker.message.Reason;
  * for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One
  * connection thus gets up to a third of the budget and one client up to half, which leaves the rest
  * to clients that do read. If a client's stalled calls keep its other calls waiting, the call that
- * has been stalled the longest is reset.
+ * has been stalled the longest is reset, unless the client may be unable to resume it.
  *
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
@@ -57,7 +57,7 @@ public final class ResponseBudget {
   /** How long a call must have been unread before it may be reset. */
   private static final long RESET_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** How long a reset is reported as a problem. Covers several scrapes. */
+  /** How long a stalled client is reported as a problem. Covers several scrapes. */
   private static final long PROBLEM_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final long maxBytes;
@@ -70,8 +70,8 @@ public final class ResponseBudget {
   private boolean isPollScheduled;
   // The reservations that hold memory, least recently read first.
   private final Set<Reservation> holders = new LinkedHashSet<>();
-  private @Nullable String lastResetClient;
-  private long lastResetNanos;
+  private @Nullable String lastStalledClient;
+  private long lastStalledNanos;
 
   /** Tracks one client's unread responses on one connection. */
   static final class Flow {
@@ -79,6 +79,7 @@ public final class ResponseBudget {
     private long bytes;
     private volatile @Nullable Reservation lastBlockedFetch;
     private long lastReadNanos = System.nanoTime();
+    private @Nullable Flow exempt;
 
     Flow(String client) {
       this.client = client;
@@ -96,12 +97,15 @@ public final class ResponseBudget {
     this.loops = loops;
   }
 
-  /** Returns a description that names the client whose call was recently reset, or null. */
+  /**
+   * Returns a description that names the client whose stalled calls recently delayed others, or
+   * null.
+   */
   public synchronized @Nullable String problem() {
-    return lastResetClient == null || System.nanoTime() - lastResetNanos > PROBLEM_NANOS
+    return lastStalledClient == null || System.nanoTime() - lastStalledNanos > PROBLEM_NANOS
         ? null
-        : "%s has stopped reading responses, so its stalled calls are being reset; check the application"
-            .formatted(lastResetClient);
+        : "%s has stopped reading responses, which delays other calls; check the application"
+            .formatted(lastStalledClient);
   }
 
   /** Returns how many bytes are reserved for unread responses. */
@@ -151,23 +155,28 @@ public final class ResponseBudget {
         });
     // A client that holds nothing is starved by the other clients.
     boolean isExhausted = !bytesByClient.keySet().containsAll(starved);
-    holders.stream()
-        .takeWhile(holder -> now - holder.lastReadNanos > RESET_TIMEOUT_NANOS)
-        .filter(holder -> isExhausted || starved.contains(holder.flow.client))
-        .findFirst()
-        .ifPresent(
-            stalled -> {
-              holders.remove(stalled);
-              lastResetClient = stalled.flow.client;
-              lastResetNanos = now;
-              stalled.reset.accept(
-                  new BrokerException(
-                      Reason.OVERLOADED,
-                      "%s bytes of responses were not read for %s s, and other calls need the memory; resume after the last message received"
-                          .formatted(
-                              stalled.reserved,
-                              TimeUnit.NANOSECONDS.toSeconds(now - stalled.lastReadNanos))));
-            });
+    for (Reservation holder : holders) {
+      if (now - holder.lastReadNanos <= RESET_TIMEOUT_NANOS || starved.isEmpty()) {
+        return;
+      }
+      if (isExhausted || starved.contains(holder.flow.client)) {
+        lastStalledClient = holder.flow.client;
+        lastStalledNanos = now;
+        if (holder.reset != null) {
+          holders.remove(holder);
+          holder.reset.accept(notRead(holder, now));
+          return;
+        }
+      }
+    }
+  }
+
+  private static BrokerException notRead(Reservation stalled, long now) {
+    return new BrokerException(
+        Reason.OVERLOADED,
+        "%s bytes of responses were not read for %s s, and other calls need the memory; resume after the last message received"
+            .formatted(
+                stalled.reserved, TimeUnit.NANOSECONDS.toSeconds(now - stalled.lastReadNanos)));
   }
 
   private void schedulePoll() {
@@ -189,8 +198,8 @@ public final class ResponseBudget {
 
   /** The memory reserved for the unread responses of one call. */
   public final class Reservation {
-    private final Flow flow;
-    private final Consumer<BrokerException> reset;
+    private Flow flow;
+    private @Nullable Consumer<BrokerException> reset;
     private volatile long reserved;
     private long lastReadNanos;
     private boolean closed;
@@ -198,6 +207,20 @@ public final class ResponseBudget {
     private Reservation(Flow flow, Consumer<BrokerException> reset) {
       this.reset = reset;
       this.flow = flow;
+    }
+
+    /**
+     * Ensures that the call is never reset. A client's exempt calls count as a separate client, so
+     * that they cannot block its other calls. Must be called before memory is reserved.
+     */
+    public void exemptFromReset() {
+      synchronized (ResponseBudget.this) {
+        if (flow.exempt == null) {
+          flow.exempt = new Flow(flow.client + " (plain subscriptions)");
+        }
+        flow = flow.exempt;
+        reset = null;
+      }
     }
 
     /** Returns how many unread bytes the reservation covers. */

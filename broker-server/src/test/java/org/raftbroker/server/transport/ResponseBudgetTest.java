@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -86,6 +87,29 @@ final class ResponseBudgetTest {
     assertThat(granted).succeedsWithin(Duration.ofSeconds(30));
     assertThat(budget.problem()).startsWith("shop has stopped reading");
     assertThat(bystander.capacity()).isEqualTo(LARGEST);
+  }
+
+  /** Regression test: a subscriber that cannot resume was reset, and lost messages. */
+  @Test
+  @Tag("slow")
+  void reportsStalledExemptCallsWithoutResettingThemOrBlockingOthers() {
+    Flow flow = new Flow("shop");
+    Reservation last;
+    do {
+      last = open(flow);
+      last.exemptFromReset();
+    } while (last.tryGrowTo(LARGEST));
+    long held = budget.bytes();
+
+    last.await(LARGEST, () -> {}, null);
+
+    Awaitility.await()
+        .during(Duration.ofSeconds(1))
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> budget.problem() != null);
+    assertThat(last.waitReason()).isNotNull();
+    assertThat(budget.bytes()).isEqualTo(held);
+    assertThat(open(flow).tryGrowTo(LARGEST)).isTrue();
   }
 
   private Reservation open(Flow flow) {

@@ -91,6 +91,12 @@ record SubscribeHandler(
     }
 
     private CompletableFuture<Placed> subscribe(SubscribeRequest message) {
+      // A client of the original contract can send only a subject, so it could not resume.
+      if (!batches
+          && !message.getProgress()
+          && message.getStartCase() == SubscribeRequest.StartCase.START_NOT_SET) {
+        meter.reservation().exemptFromReset();
+      }
       if (SubjectPattern.hasWildcard(message.getSubject())) {
         SubjectPattern pattern = SubjectPattern.of(message.getSubject());
         admit(pattern);

@@ -86,6 +86,8 @@ class MemoryBudgetsTest {
       openIdleConnections(cluster, n);
       for (int client = 0; client < CLIENTS; client++) {
         openReaders(connect(cluster, n, client));
+        // A separate client, so that shedding these calls does not end the readers.
+        openCallsWithoutRequests(connect(cluster, n, 100 + client));
       }
     }
 
@@ -154,15 +156,16 @@ class MemoryBudgetsTest {
     }
   }
 
-  /**
-   * Opens workers that never settle, subscriptions that never read, and calls without a request.
-   */
-  private static void openReaders(Channel channel) {
+  private static void openCallsWithoutRequests(Channel channel) {
     for (int i = 0; i < 1_600; i++) {
       channel
           .newCall(BrokerGrpc.getFetchMethod(), CallOptions.DEFAULT)
           .start(new ClientCall.Listener<>() {}, new Metadata());
     }
+  }
+
+  /** Opens workers that never settle, and subscriptions that never read. */
+  private static void openReaders(Channel channel) {
     open(
             channel,
             BrokerGrpc.getReceiveMethod(),
