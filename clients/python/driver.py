@@ -87,6 +87,20 @@ def fork(subject: str, address: str) -> str:
             return " ".join(map(str, [*answers, in_child(client, subject)]))
 
 
+def run_loops(subject: str, address: str) -> int:
+    """Publishes on short-lived event loops, and returns how many errors the loops have reported."""
+    errors: list[object] = []
+
+    async def publish() -> None:
+        asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+        async with Client([address]) as client:
+            await client.publish(subject, "a")
+
+    for _ in range(30):
+        asyncio.run(publish())
+    return len(errors)
+
+
 class Driver:
     client: Client | BlockingClient
     subscription: asyncio.Task[None]
@@ -172,6 +186,8 @@ class Driver:
                 await result(self.client.consume(subject, handler))
             case "fork":
                 return fork(subject, rest[0])
+            case "loops":
+                return await asyncio.to_thread(run_loops, subject, rest[0])
             case "leave":
                 return await self.leave(subject, rest[0])
             case _:

@@ -51,6 +51,9 @@ _LEADER_WAIT, _LEADER_WAIT_INTERVAL = 0.5, 10.0
 """To switch to the leader without resending, a publisher stops sending until all results have arrived. These values
 limit how long and how often it waits."""
 
+_CLOSE_WAIT = 0.25
+"""Limits how long `close` waits for the node to end an idle stream."""
+
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
 
 
@@ -76,6 +79,7 @@ class Publisher:
         # The node of the current or last stream.
         self._address = nodes.current.address
         self._failed_over_at = self._stored_at = self._waits_until = -math.inf
+        self._stream: _Stream | None = None
         # Whether the current stream has received a response.
         self._accepted = False
         self._wake = asyncio.Event()
@@ -112,6 +116,10 @@ class Publisher:
         """Flushes the publisher and closes the stream, even if flushing raises an error."""
         self._closing = True
         await self._await_responses()
+        if stream := self._stream:
+            # A cancelled stream would complete later, and gRPC would log an error if the event loop were gone by then.
+            ending = asyncio.gather(stream.done_writing(), stream.code(), return_exceptions=True)
+            await asyncio.wait([ending], timeout=_CLOSE_WAIT)
         self._task.cancel()
         await asyncio.wait([self._task])
         self._failures.report()
@@ -236,6 +244,7 @@ class Publisher:
         self._outbox.rewind()
         self._address, self._largest, self._accepted, self._waits_until = node.address, 0, False, -math.inf
         stream = node.broker.PublishStream(metadata=(*node.metadata(), ("publish-results", "unordered")))
+        self._stream = stream
         writer = asyncio.create_task(self._write(stream))
         try:
             async with asyncio.timeout(self._allowance()) as self._silence:
@@ -246,6 +255,7 @@ class Publisher:
                     self._signal()
             raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
         finally:
+            self._stream = None
             stream.cancel()
             writer.cancel()
             # Ignore the writer's exception, because the reader reports stream errors.

@@ -561,6 +561,14 @@ class ClientBehaviourTest {
   }
 
   @Test
+  @EnabledIf(value = "isPython", disabledReason = "only Python has a loop")
+  void closedClientLeavesNoEventsForItsLoop() throws InterruptedException {
+    try (ClientDriver program = ClientDriver.start(language)) {
+      assertThat(program.ask("loops", subject, address(1))).isEqualTo("0");
+    }
+  }
+
+  @Test
   void administersGroups() {
     enqueue("a", "first", "second");
 

@@ -74,6 +74,8 @@ import org.awaitility.Awaitility;
  * trap -                                Python and Node: prints "trapped" on a later SIGTERM.
  * fork SUBJECT ADDRESS                  Python: publishes from a parent process and its forked
  *                                       children, and returns the results.
+ * loops SUBJECT ADDRESS                 Python: publishes with repeated asyncio.run calls, and
+ *                                       returns the number of errors that the loops reported.
  * leave GROUP raise|break               Python: exits a consume loop at the second message. Returns
  *                                       ID/ATTEMPT for both messages.
  * </pre>
