@@ -1,5 +1,8 @@
 package org.raftbroker.storage.rocksdb;
 
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
@@ -11,16 +14,19 @@ import org.raftbroker.storage.SubjectState;
 /**
  * A size-bounded cache of the states of recently changed subjects. Only the apply thread adds
  * states, so a reader can never replace a new state with an old one. Any thread may read.
+ *
+ * <p>A state is cached as one small array, which halves its size, and the garbage collector's work.
  */
 final class RecentSubjects {
-  /** Heap usage of a state, its subject and its map entry, excluding the name. */
-  private static final int STATE_BYTES = 350;
+  /** Heap usage of a map entry, excluding the contents of the name and of the packed state. */
+  private static final int ENTRY_BYTES = 104;
 
   private final LongSupplier maxBytes;
-  private final Map<Subject, SubjectState> states = new ConcurrentHashMap<>();
+  private final Map<String, byte[]> states = new ConcurrentHashMap<>();
 
   // Confined to the apply thread.
   private long bytes;
+  private Iterator<String> victims = Collections.emptyIterator();
 
   RecentSubjects(LongSupplier maxBytes) {
     this.maxBytes = maxBytes;
@@ -28,29 +34,37 @@ final class RecentSubjects {
 
   /** Returns a subject's state, or null if it is not cached. */
   @Nullable SubjectState get(Subject subject) {
-    return states.get(subject);
+    byte[] packed = states.get(subject.name());
+    return packed == null ? null : Rows.subjectState(unpack(packed));
   }
 
   void putAll(Map<Subject, SubjectState> changed) {
-    changed.forEach(
-        (subject, state) -> {
-          if (bytes > maxBytes.getAsLong()) {
-            // Clear the whole cache. Active subjects will be cached again on their next change.
-            states.clear();
-            bytes = 0;
-          }
-          if (state.isBlank()) {
-            // Evict the subject from the cache, because its row may have been deleted from the
-            // store.
-            forget(subject);
-          } else if (states.put(subject, state) == null) {
-            bytes += STATE_BYTES + subject.name().length();
-          }
-        });
+    changed.forEach(this::put);
+    // Evict in hash order. An active subject is cached again on its next change.
+    while (bytes > maxBytes.getAsLong()) {
+      if (!victims.hasNext()) {
+        victims = states.keySet().iterator();
+      }
+      forget(victims.next());
+    }
+  }
+
+  private void put(Subject subject, SubjectState state) {
+    String name = subject.name();
+    if (state.isBlank()) {
+      forget(name); // its row may have been deleted from the store
+    } else {
+      byte[] packed = pack(Rows.subjectValue(state));
+      bytes += size(name, packed) - size(name, states.put(name, packed));
+    }
   }
 
   void forget(Subject subject) {
-    bytes -= states.remove(subject) == null ? 0 : STATE_BYTES + subject.name().length();
+    forget(subject.name());
+  }
+
+  private void forget(String name) {
+    bytes -= size(name, states.remove(name));
   }
 
   /**
@@ -58,6 +72,44 @@ final class RecentSubjects {
    * is updated later.
    */
   void archived(BacklogRange run) {
-    states.computeIfPresent(run.subject(), (subject, state) -> state.withArchivedId(run.toId()));
+    SubjectState state = get(run.subject());
+    if (state != null) {
+      put(run.subject(), state.withArchivedId(run.toId()));
+    }
+  }
+
+  private static int size(String name, byte @Nullable [] packed) {
+    return packed == null ? 0 : ENTRY_BYTES + name.length() + packed.length;
+  }
+
+  /** Run-length encodes the zeros, of which a row mostly consists. */
+  private static byte[] pack(byte[] row) {
+    byte[] out = new byte[2 * row.length];
+    int size = 0;
+    for (int i = 0; i < row.length; ) {
+      out[size++] = row[i];
+      if (row[i++] == 0) {
+        int from = i;
+        while (i < row.length && row[i] == 0 && i - from < Byte.MAX_VALUE) {
+          i++;
+        }
+        out[size++] = (byte) (i - from);
+      }
+    }
+    return Arrays.copyOf(out, size);
+  }
+
+  private static byte[] unpack(byte[] packed) {
+    int size = 0;
+    for (int i = 0; i < packed.length; i++) {
+      size += packed[i] == 0 ? 1 + packed[++i] : 1;
+    }
+    byte[] row = new byte[size];
+    int next = 0;
+    for (int i = 0; i < packed.length; i++) {
+      row[next] = packed[i];
+      next += packed[i] == 0 ? 1 + packed[++i] : 1;
+    }
+    return row;
   }
 }

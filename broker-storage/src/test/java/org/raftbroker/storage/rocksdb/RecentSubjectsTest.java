@@ -2,7 +2,9 @@ package org.raftbroker.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.Subject;
@@ -16,7 +18,7 @@ class RecentSubjectsTest {
   @Test
   void longSubjectNamesDoNotIncreaseCacheMemory() {
     assertThat(remembered(10)).isGreaterThan(1_000);
-    assertThat(remembered(250) * 600L).isBetween(1L, 1L << 20);
+    assertThat(remembered(250) * 350L).isBetween(1L, 1L << 20);
   }
 
   /**
@@ -42,5 +44,25 @@ class RecentSubjectsTest {
 
   private static Subject subject(int number, int nameBytes) {
     return new Subject("%05d".formatted(number) + "x".repeat(nameBytes - 5));
+  }
+
+  @Test
+  void fullCacheEvictsOnlyTheExcessAndReturnsExactStates() {
+    RecentSubjects recent = new RecentSubjects(() -> 100_000);
+    Map<Subject, SubjectState> all = new HashMap<>();
+    Random random = new Random(1);
+    for (int i = 0; i < 1_000; i++) {
+      SubjectState state =
+          SubjectState.first(i + 1, 1)
+              .withMessage(1L << random.nextInt(62), random.nextInt(), 256, i);
+      all.put(subject(i, 10), state);
+      recent.putAll(Map.of(subject(i, 10), state));
+    }
+
+    all.keySet().removeIf(subject -> recent.get(subject) == null);
+
+    assertThat(all)
+        .hasSizeBetween(600, 800)
+        .allSatisfy((subject, state) -> assertThat(recent.get(subject)).isEqualTo(state));
   }
 }
