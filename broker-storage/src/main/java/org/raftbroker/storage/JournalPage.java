@@ -17,5 +17,9 @@ public record JournalPage(List<Range> ranges, JournalPosition next, boolean isLa
    * @param position the journal position before the first message
    */
   public record Range(
-      Subject subject, long fromId, long toId, int bytes, JournalPosition position) {}
+      Subject subject, long fromId, long toId, int bytes, JournalPosition position) {
+    public int count() {
+      return (int) (toId - fromId + 1);
+    }
+  }
 }

@@ -1,7 +1,10 @@
 package org.raftbroker.storage;
 
+import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
 /**
@@ -19,4 +22,11 @@ public interface JournalReader {
    * @return null if the journal no longer reaches back to {@code from}
    */
   @Nullable JournalPage journal(JournalPosition from, Predicate<Subject> wanted, int maxRuns);
+
+  /**
+   * Reads journal ranges in a single lookup, which is much cheaper than reading each by subject.
+   * The result omits the ranges that cannot be read completely in this way, for example after a
+   * removal.
+   */
+  Map<JournalPage.Range, List<StoredMessage>> prefetch(List<JournalPage.Range> ranges);
 }

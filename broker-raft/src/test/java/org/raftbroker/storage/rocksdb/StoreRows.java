@@ -16,7 +16,11 @@ public final class StoreRows {
   /** Returns a line for each row: its kind, the rest of its key, and its value. */
   public static List<String> of(RocksShardStore store) {
     List<String> lines = new ArrayList<>();
-    for (var family : List.of(store.db.rows, store.db.messages)) {
+    Database db = store.db;
+    for (var family :
+        db.hasFrames()
+            ? List.of(db.rows, db.messages, db.frames())
+            : List.of(db.rows, db.messages)) {
       store.db.scan(
           family,
           new byte[] {0},

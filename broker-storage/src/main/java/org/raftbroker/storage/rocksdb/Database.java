@@ -3,10 +3,12 @@ package org.raftbroker.storage.rocksdb;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -17,10 +19,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.StoreException;
 import org.rocksdb.Checkpoint;
+import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
+import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.CompactRangeOptions;
+import org.rocksdb.EnvOptions;
 import org.rocksdb.FlushOptions;
+import org.rocksdb.IngestExternalFileOptions;
 import org.rocksdb.MutableColumnFamilyOptions;
+import org.rocksdb.Options;
 import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
@@ -30,14 +37,15 @@ import org.rocksdb.RocksIterator;
 import org.rocksdb.SizeApproximationFlag;
 import org.rocksdb.Slice;
 import org.rocksdb.SstFileMetaData;
+import org.rocksdb.SstFileWriter;
 import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
 /**
- * An open RocksDB database: rows by key, in two column families. Reads and writes hold a shared
- * lock, because native memory must not be released while they use it. Thread-safe; fails with a
- * {@link StoreException}, including after it has been closed.
+ * An open RocksDB database: rows by key, in two or three column families. Reads and writes hold a
+ * shared lock, because native memory must not be released while they use it. Thread-safe; fails
+ * with a {@link StoreException}, including after it has been closed.
  */
 final class Database implements AutoCloseable {
   /**
@@ -49,10 +57,18 @@ final class Database implements AutoCloseable {
   /** Maximum delay before a throttled write is retried, because throttling may end at any time. */
   private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
-  /** Returned by {@link #messageInMemory} if a disk read is required. */
+  /** Returned by {@link #getInMemory} if a disk read is required. */
   static final byte[] NOT_IN_MEMORY = {};
 
+  /** The file in which {@link #deleteFrames} collects tombstones. Each call overwrites it. */
+  private static final String TOMBSTONES_FILE = "tombstones.tmp";
+
+  private static final int FRAMES = 2;
+
   private final RocksDB db;
+  private final ColumnFamilyOptions frameOptions;
+  // Held to add a column family, and to flush, so that no flush omits a column family.
+  private final Object familyLock = new Object();
   private final List<ColumnFamilyHandle> families;
   final ColumnFamilyHandle rows;
   final ColumnFamilyHandle messages;
@@ -69,14 +85,44 @@ final class Database implements AutoCloseable {
   record Row(byte[] key, byte[] value) {}
 
   /**
-   * @param families the default and message column families, which are closed with the database
+   * @param families the default and message column families, and the frame column family if it
+   *     exists. They are closed with the database
    */
-  Database(RocksDB db, List<ColumnFamilyHandle> families, Path directory) {
+  Database(
+      RocksDB db,
+      List<ColumnFamilyHandle> families,
+      ColumnFamilyOptions frameOptions,
+      Path directory) {
+    this.frameOptions = frameOptions;
     this.db = db;
-    this.families = List.copyOf(families);
+    this.families = new CopyOnWriteArrayList<>(families);
     this.rows = families.get(0);
     this.messages = families.get(1);
     this.directory = directory;
+  }
+
+  boolean hasFrames() {
+    return families.size() > FRAMES;
+  }
+
+  /**
+   * Returns the frame column family. It is created on first use, because releases before 1.3 cannot
+   * open a database that has it.
+   */
+  ColumnFamilyHandle frames() {
+    if (!hasFrames()) {
+      whileOpen(
+          "extend",
+          () -> {
+            synchronized (familyLock) {
+              return hasFrames()
+                  || families.add(
+                      db.createColumnFamily(
+                          new ColumnFamilyDescriptor(Rows.FRAMES_FAMILY, frameOptions)));
+            }
+          });
+    }
+    return families.get(FRAMES);
   }
 
   interface Action<T> {
@@ -110,16 +156,29 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
+  /** Returns the value of each key, or null if it has none. */
+  List<byte @Nullable []> getAll(ColumnFamilyHandle family, List<byte[]> keys) {
+    List<byte @Nullable []> values =
+        whileOpen("read", () -> db.multiGetAsList(Collections.nCopies(keys.size(), family), keys));
+    // RocksJava's batched lookup also returns null for an error, which a single lookup reports.
+    for (int i = 0; i < keys.size(); i++) {
+      if (values.get(i) == null) {
+        values.set(i, get(family, keys.get(i)));
+      }
+    }
+    return values;
+  }
+
   /**
-   * Returns a message frame without reading the disk. Returns null if the message does not exist,
-   * or {@link #NOT_IN_MEMORY} if a disk read is required.
+   * Returns a value without reading the disk. Returns null if the row does not exist, or {@link
+   * #NOT_IN_MEMORY} if a disk read is required.
    */
-  byte @Nullable [] messageInMemory(byte[] key) {
+  byte @Nullable [] getInMemory(ColumnFamilyHandle family, byte[] key) {
     return whileOpen(
         "read",
         () -> {
           try {
-            return db.get(messages, fromMemory, key);
+            return db.get(family, fromMemory, key);
           } catch (RocksDBException e) {
             if (isIncomplete(e)) {
               return NOT_IN_MEMORY;
@@ -138,19 +197,19 @@ final class Database implements AutoCloseable {
   }
 
   /**
-   * Like {@link #scan}, but passes only message frames and does not copy keys. A read-ahead of 0
-   * selects RocksDB's default, which starts small.
+   * Like {@link #scan}, for message rows. A read-ahead of 0 selects RocksDB's default, which starts
+   * small.
    */
-  void scanFrames(byte[] from, byte[] end, int readAheadBytes, Predicate<byte[]> wanted) {
-    iterate(messages, from, end, readAheadBytes, iterator -> wanted.test(iterator.value()));
+  void scanMessages(byte[] from, byte[] end, int readAheadBytes, Predicate<Row> wanted) {
+    iterate(messages, from, end, readAheadBytes, iterator -> wanted.test(row(iterator)));
+  }
+
+  private interface Visitor {
+    boolean test(RocksIterator iterator) throws RocksDBException;
   }
 
   private void iterate(
-      ColumnFamilyHandle family,
-      byte[] from,
-      byte[] end,
-      int readAheadBytes,
-      Predicate<RocksIterator> wanted) {
+      ColumnFamilyHandle family, byte[] from, byte[] end, int readAheadBytes, Visitor wanted) {
     whileOpen(
         "read",
         () -> {
@@ -222,6 +281,7 @@ final class Database implements AutoCloseable {
 
   /** Returns the keys of a range, without reading the values, which may be large messages. */
   List<byte[]> keys(ColumnFamilyHandle family, byte[] from, byte[] end) {
+
     List<byte[]> keys = new ArrayList<>();
     iterate(family, from, end, 0, iterator -> keys.add(iterator.key()));
     return keys;
@@ -295,7 +355,9 @@ final class Database implements AutoCloseable {
         "flush",
         () -> {
           try (FlushOptions options = new FlushOptions().setWaitForFlush(true)) {
-            db.flush(options, families);
+            synchronized (familyLock) {
+              db.flush(options, families);
+            }
             return true;
           }
         });
@@ -318,6 +380,46 @@ final class Database implements AutoCloseable {
         .filter(file -> !before.contains(file.fileName()))
         .mapToLong(SstFileMetaData::size)
         .sum();
+  }
+
+  /**
+   * Deletes frames whose message rows have been deleted, and rewrites their files. The tombstones
+   * bypass the write buffer, whose next file would otherwise overlap all files since these frames.
+   *
+   * @param isGarbage selects the keys to delete, of which there must be at least one
+   * @return the size of the new files
+   */
+  long deleteFrames(byte[] from, byte[] end, Predicate<byte[]> isGarbage) {
+    String file = directory.resolve(TOMBSTONES_FILE).toString();
+    compact(frames(), from, end); // moves new files down, so that the tombstones bypass level 0
+    whileOpen(
+        "clean",
+        () -> {
+          try (EnvOptions env = new EnvOptions();
+              Options options = new Options();
+              SstFileWriter writer = new SstFileWriter(env, options);
+              IngestExternalFileOptions ingestion = new IngestExternalFileOptions()) {
+            writer.open(file);
+            iterate(
+                frames(),
+                from,
+                end,
+                0,
+                iterator -> {
+                  byte[] key = iterator.key();
+                  if (isGarbage.test(key)) {
+                    writer.delete(key);
+                  }
+                  return true;
+                });
+            writer.finish();
+            flush(); // otherwise, a crash could restore the message rows without their frames
+            db.ingestExternalFile(frames(), List.of(file), ingestion.setMoveFiles(true));
+            return true;
+          }
+        });
+    compact(frames(), from, end);
+    return bytes(frames(), from, end);
   }
 
   /** Pauses or resumes automatic compaction of the message column family. */
@@ -349,7 +451,7 @@ final class Database implements AutoCloseable {
         });
   }
 
-  private Stream<SstFileMetaData> files(ColumnFamilyHandle family) {
+  Stream<SstFileMetaData> files(ColumnFamilyHandle family) {
     return whileOpen("list", () -> db.getColumnFamilyMetaData(family)).levels().stream()
         .flatMap(level -> level.files().stream());
   }
@@ -431,6 +533,12 @@ final class Database implements AutoCloseable {
    */
   StoreException problem(String what) {
     return new StoreException("the store in " + directory + " " + what);
+  }
+
+  /** Like {@link #problem}, for corruption. */
+  StoreException damage(String what) {
+    StoreException cause = problem("is corrupt: it " + what);
+    return new StoreException(String.valueOf(cause.getMessage()), cause, true);
   }
 
   static StoreException failure(String verb, Path directory, RocksDBException e) {

@@ -15,7 +15,8 @@ import org.rocksdb.WriteBatch;
 /**
  * Tracks deleted data that still occupies disk space. RocksDB reclaims it during compaction, which
  * only new writes trigger. That is sufficient while writes keep pace with deletions, but a
- * shrinking store needs manual compaction.
+ * shrinking store needs manual compaction. Only the {@link LogCleaner} reclaims frames in the
+ * message log.
  *
  * <p>The counts are estimates, and differ between replicas. The apply thread updates them, and one
  * other thread compacts.
@@ -30,6 +31,12 @@ final class GarbageTracker {
   private static final long MAX_REWRITTEN = 16;
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
+
+  /** Applies to the message log of a store that is not shrinking. */
+  private static final long MAX_REWRITTEN_IF_STEADY = 2;
+
+  /** The message log is cleaned whenever this fraction of the store has been deleted. */
+  private static final long CLEANING_FRACTION = 32;
 
   /**
    * The number of consecutive checks in which the store must be below its peak size before it is
@@ -47,6 +54,7 @@ final class GarbageTracker {
 
   // Confined to the thread that compacts.
   private final Deque<Range> work = new ArrayDeque<>();
+  private final LogCleaner cleaner;
   private boolean isPaused;
 
   // The following fields are guarded by "this". The first five are also persisted in the store.
@@ -58,11 +66,13 @@ final class GarbageTracker {
   private long shrunkBytes; // how far the content is below its peak since the last compaction
   private long newBytes; // bytes deleted since a compaction was last considered
   private long lastingBytes; // the lowest shrunkBytes since the checks began
+  private long uncleanedBytes; // bytes deleted since the last steady pass of the cleaner
   private int checks;
   private boolean wasUrgent;
 
   GarbageTracker(Database db) {
     this.db = db;
+    this.cleaner = new LogCleaner(db);
     byte[] row = db.get(Rows.numbers(Rows.GARBAGE));
     if (row != null) {
       ByteBuffer in = ByteBuffer.wrap(row);
@@ -72,6 +82,7 @@ final class GarbageTracker {
       lastNumber = in.getLong();
       shrunkBytes = in.getLong();
       newBytes = messageBytes + rowBytes;
+      cleaner.request(MAX_REWRITTEN_IF_STEADY); // a restart may have interrupted a pass
     }
   }
 
@@ -103,6 +114,7 @@ final class GarbageTracker {
     shrunkBytes = Math.max(0, shrunkBytes + deleted - added);
     lastingBytes = Math.min(lastingBytes, shrunkBytes);
     newBytes += deleted;
+    uncleanedBytes += deleted;
     if (deleted > 0 || shrunkBytes == 0) {
       put(batch);
     }
@@ -128,6 +140,22 @@ final class GarbageTracker {
 
   /** Implements {@link RocksShardStore#compact}. */
   boolean compact(boolean urgent, long roomBytes) {
+    if (takeUncleaned(
+        Math.max(
+            Math.min(roomBytes, 2 * LogCleaner.SEGMENT_BYTES), db.bytes() / CLEANING_FRACTION))) {
+      cleaner.request(MAX_REWRITTEN_IF_STEADY);
+    }
+    boolean hasCompacted = compactRows(urgent, roomBytes / 2 + 1);
+    return cleaner.clean(roomBytes / 2 + 1) || hasCompacted;
+  }
+
+  private synchronized boolean takeUncleaned(long minBytes) {
+    boolean isDue = uncleanedBytes >= minBytes;
+    uncleanedBytes = isDue ? 0 : uncleanedBytes;
+    return isDue;
+  }
+
+  private boolean compactRows(boolean urgent, long roomBytes) {
     if (work.isEmpty() && !plan(urgent)) {
       pauseCompactions(false);
       return false;
@@ -163,6 +191,7 @@ final class GarbageTracker {
     long worthBytes;
     synchronized (this) {
       if (urgent && !wasUrgent) {
+        cleaner.request(MAX_REWRITTEN_IF_URGENT);
         newBytes =
             messageBytes + rowBytes; // previously skipped garbage may now be worth compacting
       }
@@ -184,10 +213,12 @@ final class GarbageTracker {
     }
     pauseCompactions(urgent);
     db.flush();
+    long maxRewritten = urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN;
+    cleaner.request(maxRewritten);
     for (Range range : ranges) {
       long gain = Math.min(range.garbageBytes, worthBytes);
       long cost = db.bytes(range.family, range.from, range.end);
-      if (gain > 0 && gain >= cost / (urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN)) {
+      if (gain > 0 && gain >= cost / maxRewritten) {
         work.add(range);
       }
     }

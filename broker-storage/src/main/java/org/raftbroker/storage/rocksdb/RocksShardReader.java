@@ -14,7 +14,6 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Timers;
-import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -83,9 +82,7 @@ abstract class RocksShardReader implements ShardReader {
         store -> {
           SubjectState state = store.subjectRows.lagging(subject);
           byte[] frame =
-              state == null || id < state.firstId()
-                  ? null
-                  : store.db.get(store.db.messages, Rows.messageKey(state.number(), id));
+              state == null || id < state.firstId() ? null : store.log.frame(state.number(), id);
           return frame == null ? null : StoredMessage.ofFrame(subject, frame);
         });
   }
@@ -102,7 +99,7 @@ abstract class RocksShardReader implements ShardReader {
           if (id < state.firstId() || id > state.lastId()) {
             return null;
           }
-          byte[] frame = store.db.messageInMemory(Rows.messageKey(state.number(), id));
+          byte[] frame = store.log.frameInMemory(state.number(), id);
           if (frame == Database.NOT_IN_MEMORY) {
             return NOT_IN_MEMORY;
           }
@@ -333,44 +330,50 @@ abstract class RocksShardReader implements ShardReader {
     return read(
         subject,
         store -> {
-          SubjectState state = store.reader().subject(subject);
-          List<StoredMessage> found = new ArrayList<>();
+          SubjectState state = store.subjectRows.lagging(subject);
           if (state == null || maxBytes <= 0) {
-            return found;
+            return List.of();
           }
-          long[] bytes = {0};
-          while (found.size() < MAX_POINT_READS) {
-            byte[] frame =
-                store.db.get(
-                    store.db.messages, Rows.messageKey(state.number(), fromId + found.size()));
-            if (frame == null) {
-              break;
-            }
-            found.add(StoredMessage.ofFrame(subject, frame));
-            bytes[0] += frame.length;
-            if (bytes[0] >= maxBytes) {
-              return found;
-            }
-            if (maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
-              break; // too many messages for point reads
-            }
-          }
-          boolean isLongReplay =
-              maxBytes >= READ_AHEAD_BYTES / 2
-                  && !found.isEmpty()
-                  && state.head().messageId() - fromId
-                      > LONG_REPLAY_BYTES / found.get(0).frame().length;
-          store.db.scanFrames(
-              Rows.messageKey(state.number(), fromId + found.size()),
-              Rows.after(Rows.MESSAGE, state.number()),
-              isLongReplay ? READ_AHEAD_BYTES : 0,
-              frame -> {
-                found.add(StoredMessage.ofFrame(subject, frame));
-                bytes[0] += frame.length;
-                return bytes[0] < maxBytes;
-              });
-          return found;
+          List<StoredMessage> messages;
+          do {
+            messages = store.log.messages(subject, messageRows(store.db, state, fromId, maxBytes));
+          } while (messages == null);
+          return messages;
         });
+  }
+
+  private static List<Row> messageRows(Database db, SubjectState state, long fromId, int maxBytes) {
+    List<Row> found = new ArrayList<>();
+    long[] bytes = {0};
+    Predicate<Row> collect =
+        row -> {
+          found.add(row);
+          bytes[0] += FramePointer.frameBytes(row.value());
+          return bytes[0] < maxBytes;
+        };
+    while (found.size() < MAX_POINT_READS) {
+      byte[] key = Rows.messageKey(state.number(), fromId + found.size());
+      byte[] value = db.get(db.messages, key);
+      if (value == null) {
+        break;
+      }
+      if (!collect.test(new Row(key, value))) {
+        return found;
+      }
+      if (maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
+        break; // too many messages for point reads
+      }
+    }
+    boolean isLongReplay =
+        maxBytes >= READ_AHEAD_BYTES / 2
+            && !found.isEmpty()
+            && state.head().messageId() - fromId > LONG_REPLAY_BYTES / found.get(0).value().length;
+    db.scanMessages(
+        Rows.messageKey(state.number(), fromId + found.size()),
+        Rows.after(Rows.MESSAGE, state.number()),
+        isLongReplay ? READ_AHEAD_BYTES : 0,
+        collect);
+    return found;
   }
 
   @Override
@@ -391,7 +394,7 @@ abstract class RocksShardReader implements ShardReader {
             long middle = low + (high - low) / 2;
             Row row =
                 store.db.first(store.db.messages, Rows.messageKey(state.number(), middle), end);
-            if (row != null && MessageFrame.publishedAtMillis(row.value()) < timeMillis) {
+            if (row != null && FramePointer.of(row.value()).publishedAtMillis() < timeMillis) {
               low = Rows.number(row.key(), 1) + 1;
             } else {
               high = middle;
@@ -619,5 +622,18 @@ abstract class RocksShardReader implements ShardReader {
   public @Nullable JournalPage journal(
       JournalPosition from, Predicate<Subject> wanted, int maxRuns) {
     return read(store -> store.journal.read(from, store.reader().journalEnd(), wanted, maxRuns));
+  }
+
+  @Override
+  public Map<JournalPage.Range, List<StoredMessage>> prefetch(List<JournalPage.Range> ranges) {
+    return read(
+        store ->
+            store.log.messages(
+                ranges,
+                store.position.timeMillis(),
+                subject ->
+                    store.split.range().contains(subject)
+                        ? store.subjectRows.lagging(subject)
+                        : null));
   }
 }

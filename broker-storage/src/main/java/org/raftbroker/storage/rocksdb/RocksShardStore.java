@@ -69,6 +69,7 @@ public final class RocksShardStore implements AutoCloseable {
   private final RocksShardView view = new RocksShardView(this);
   private final RocksShardReader reader = new RocksShardReader.Direct(this);
 
+  final MessageLog log;
   final KeyRows keys;
   final RecentSubjects subjects;
   final SubjectRows subjectRows;
@@ -102,6 +103,7 @@ public final class RocksShardStore implements AutoCloseable {
   RocksShardStore(Database db, StoreBudget unsplit) {
     this.db = db;
     this.budget = unsplit;
+    this.log = new MessageLog(db);
     this.subjects = new RecentSubjects(this::stateCacheBytes);
     this.subjectRows = new SubjectRows(db, subjects);
     this.settings = new SettingsRows(subjectRows, () -> budget.subjectBytes() / 4 * 3);
@@ -274,9 +276,10 @@ public final class RocksShardStore implements AutoCloseable {
           batch.put(Rows.numbers(Rows.NAME, state.number()), entry.getKey().utf8());
         }
       }
-      for (StoredMessage message : changes.messages()) {
+      for (int offset = 0; offset < changes.messages().size(); offset++) {
+        StoredMessage message = changes.messages().get(offset);
         long number = numberIn(changes, message.subject());
-        batch.put(db.messages, Rows.messageKey(number, message.id()), message.frame());
+        log.put(batch, changes, offset, number);
         if (expiresLocally(message, changes)) {
           batch.put(
               Rows.expiresKey(message.expiresAtMillis(), number, message.id()),

@@ -201,7 +201,7 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
             return false;
           }
           messages[0]++;
-          bytes[0] += row.value().length;
+          bytes[0] += FramePointer.frameBytes(row.value());
           return true;
         });
     return new Changes.RemovedRange(

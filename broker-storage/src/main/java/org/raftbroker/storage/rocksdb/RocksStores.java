@@ -21,6 +21,7 @@ import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.CompressionType;
 import org.rocksdb.DBOptions;
 import org.rocksdb.Env;
+import org.rocksdb.IndexShorteningMode;
 import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
@@ -89,6 +90,7 @@ public final class RocksStores implements AutoCloseable {
   private final DBOptions options;
   private final ColumnFamilyOptions messageOptions;
   private final ColumnFamilyOptions rowOptions;
+  private final ColumnFamilyOptions frameOptions;
   private final StoreBudget budget;
 
   /** Creates the shared resources for stores on a large disk, with as much heap as block cache. */
@@ -172,22 +174,7 @@ public final class RocksStores implements AutoCloseable {
             // the next level without being rewritten. RocksDB stores blocks uncompressed if
             // compression does not make them smaller.
             .setCompressionType(CompressionType.LZ4_COMPRESSION)
-            .setTableFormatConfig(
-                new BlockBasedTableConfig()
-                    .setBlockCache(blockCache)
-                    .setBlockSize(16 * 1024)
-                    // Index and filter blocks are not pinned for level-0 files, although that is
-                    // often advised: they would stay pinned when the files move down, and
-                    // eventually fill the whole cache.
-                    .setCacheIndexAndFilterBlocks(true)
-                    // Partition indexes and filters, so that a read needs one small partition per
-                    // level. As one block, the filter of a large file would not fit into the cache,
-                    // and each lookup of a new idempotency key would read all of it.
-                    .setIndexType(IndexType.kTwoLevelIndexSearch)
-                    .setPartitionFilters(true)
-                    .setMetadataBlockSize(4 * 1024)
-                    .setFilterPolicy(filter)
-                    .setFormatVersion(5));
+            .setTableFormatConfig(tableFormat().setBlockSize(16 * 1024).setFilterPolicy(filter));
     rowOptions =
         new ColumnFamilyOptions(messageOptions)
             .setLevel0FileNumCompactionTrigger(ROW_LEVEL0_FILES)
@@ -196,6 +183,51 @@ public final class RocksStores implements AutoCloseable {
             .setMaxBytesForLevelBase(ROW_LEVEL0_FILES * writeBufferBytes)
             .setMemtableWholeKeyFiltering(true)
             .setMemtablePrefixBloomSizeRatio(0.01);
+    frameOptions = frameOptions();
+  }
+
+  /**
+   * Returns options under which each flushed file moves to the last level at once, without being
+   * rewritten. The middle level stays empty for the tombstones of {@link Database#deleteFrames}.
+   */
+  private ColumnFamilyOptions frameOptions() {
+    return new ColumnFamilyOptions()
+        .setWriteBufferSize(budget.writeBufferBytes())
+        .setArenaBlockSize(budget.blockBytes())
+        .setMaxWriteBufferNumber(3)
+        .setNumLevels(3)
+        .setLevelCompactionDynamicLevelBytes(false)
+        .setMaxBytesForLevelBase(1)
+        .setLevel0FileNumCompactionTrigger(1)
+        .setLevel0SlowdownWritesTrigger(2 * LEVEL0_FILES)
+        .setLevel0StopWritesTrigger(3 * LEVEL0_FILES)
+        // RocksDB would count the whole last level as pending, and throttle writes.
+        .setSoftPendingCompactionBytesLimit(0)
+        .setHardPendingCompactionBytesLimit(0)
+        .setTargetFileSizeBase(messageOptions.targetFileSizeBase())
+        .setCompressionType(CompressionType.LZ4_COMPRESSION)
+        // Blocks are small, because a subject's frames are scattered. LogCleaner needs exact index
+        // keys.
+        .setTableFormatConfig(
+            tableFormat()
+                .setBlockSize(8 * 1024)
+                .setIndexShortening(IndexShorteningMode.kNoShortening));
+  }
+
+  private BlockBasedTableConfig tableFormat() {
+    return new BlockBasedTableConfig()
+        .setBlockCache(blockCache)
+        // Index and filter blocks are not pinned for level-0 files, although that is
+        // often advised: they would stay pinned when the files move down, and
+        // eventually fill the whole cache.
+        .setCacheIndexAndFilterBlocks(true)
+        // Partition indexes and filters, so that a read needs one small partition per
+        // level. As one block, the filter of a large file would not fit into the cache,
+        // and each lookup of a new idempotency key would read all of it.
+        .setIndexType(IndexType.kTwoLevelIndexSearch)
+        .setPartitionFilters(true)
+        .setMetadataBlockSize(4 * 1024)
+        .setFormatVersion(5);
   }
 
   /**
@@ -250,15 +282,8 @@ public final class RocksStores implements AutoCloseable {
             true);
       }
       List<ColumnFamilyHandle> families = new ArrayList<>();
-      RocksDB db =
-          RocksDB.open(
-              options,
-              directory.toString(),
-              List.of(
-                  new ColumnFamilyDescriptor(RocksDB.DEFAULT_COLUMN_FAMILY, rowOptions),
-                  new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY, messageOptions)),
-              families);
-      Database database = new Database(db, families, directory);
+      RocksDB db = RocksDB.open(options, directory.toString(), familiesOf(directory), families);
+      Database database = new Database(db, families, frameOptions, directory);
       try {
         return new RocksShardStore(database, budget);
       } catch (RuntimeException | Error e) {
@@ -270,6 +295,16 @@ public final class RocksStores implements AutoCloseable {
     } catch (IOException e) {
       throw new StoreException(
           "cannot create the store in " + directory + ": " + e.getMessage(), e);
+    }
+  }
+
+  private List<ColumnFamilyDescriptor> familiesOf(Path directory) throws RocksDBException {
+    var rows = new ColumnFamilyDescriptor(RocksDB.DEFAULT_COLUMN_FAMILY, rowOptions);
+    var messages = new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY, messageOptions);
+    try (Options defaults = new Options()) {
+      return RocksDB.listColumnFamilies(defaults, directory.toString()).size() > 2
+          ? List.of(rows, messages, new ColumnFamilyDescriptor(Rows.FRAMES_FAMILY, frameOptions))
+          : List.of(rows, messages);
     }
   }
 
@@ -388,6 +423,7 @@ public final class RocksStores implements AutoCloseable {
             options,
             messageOptions,
             rowOptions,
+            frameOptions,
             filter,
             writeRate,
             writeBuffers,

@@ -31,10 +31,8 @@ import org.raftbroker.storage.VersionedMap;
  * Encodes the keys and values of the store. The first byte of a key identifies the row type;
  * numbers are big-endian, so that key order matches numeric order.
  *
- * <p>Messages have their own column family, because they arrive in key order. As a result, their
- * files overlap little or not at all, and RocksDB moves them from level to level instead of
- * rewriting them. In a column family shared with frequently updated rows, each message would be
- * written several times.
+ * <p>Message rows have their own column family, so that frequently updated rows do not cause them
+ * to be rewritten. From feature level 4, a third column family holds the {@link MessageLog}.
  *
  * <p>The table lists each key and its value. In keys, "number" is the subject's numeric ID.
  *
@@ -47,7 +45,8 @@ import org.raftbroker.storage.VersionedMap;
  * V number id                          size mark: total size of the subject's frames up to this ID
  * D number                             (empty) the subject has unreadable messages to remove
  * T number                             the ID up to which messages may outlive the maximum age
- * M number id                          message frame
+ * M number id                          message frame, or a {@link FramePointer}
+ * m position number id                 message frame in the {@link MessageLog}
  * R number fromId                      toId of a reserved range
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
  * B logIndex number fromId             time, toId, messages, bytes of an unarchived range; name of a forgotten subject
@@ -78,12 +77,14 @@ import org.raftbroker.storage.VersionedMap;
  */
 final class Rows {
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
+  static final byte[] FRAMES_FAMILY = "frames".getBytes(StandardCharsets.UTF_8);
 
   static final byte POSITION = 'P';
   static final byte CLUSTER_MAP = 'C';
   static final byte SUBJECT = 'S';
   static final byte NAME = 'N';
   static final byte MESSAGE = 'M';
+  static final byte FRAME = 'm';
   static final byte RESERVED = 'R';
   static final byte EXPIRES = 'X';
   static final byte KEY = 'K';
@@ -336,6 +337,10 @@ final class Rows {
 
   static byte[] messageKey(long number, long id) {
     return numbers(MESSAGE, number, id);
+  }
+
+  static byte[] frameKey(long position, long number, long id) {
+    return numbers(FRAME, position, number, id);
   }
 
   static byte[] expiresKey(long expiresAtMillis, long number, long id) {

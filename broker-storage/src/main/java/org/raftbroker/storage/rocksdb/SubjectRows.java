@@ -3,7 +3,6 @@ package org.raftbroker.storage.rocksdb;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
@@ -57,13 +56,11 @@ record SubjectRows(Database db, RecentSubjects recent) {
     if (state.lastId() < LAG_MESSAGES) {
       return state;
     }
-    for (byte[] frame = frameAfter(state); frame != null; frame = frameAfter(state)) {
+    for (byte[] next = messageAfter(state); next != null; next = messageAfter(state)) {
+      FramePointer frame = FramePointer.of(next);
       state =
           state.withMessage(
-              state.lastId() + 1,
-              MessageFrame.checksum(frame),
-              frame.length,
-              MessageFrame.publishedAtMillis(frame));
+              state.lastId() + 1, frame.checksum(), frame.bytes(), frame.publishedAtMillis());
     }
     // Reread the row to detect a concurrent message removal, which always rewrites the row.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
@@ -71,7 +68,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
         : Objects.requireNonNullElse(get(subject), state); // the subject may just have been deleted
   }
 
-  private byte @Nullable [] frameAfter(SubjectState state) {
+  private byte @Nullable [] messageAfter(SubjectState state) {
     long id = state.lastId() + 1;
     return id % LAG_MESSAGES == 0 ? null : db.get(db.messages, Rows.messageKey(state.number(), id));
   }

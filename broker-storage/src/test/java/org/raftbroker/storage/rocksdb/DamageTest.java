@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
@@ -45,7 +46,11 @@ final class DamageTest {
       open.checkpoint(directory.resolve("flushed"));
     }
     try (Stream<Path> files = Files.list(store)) {
-      table = files.filter(f -> f.toString().endsWith(".sst")).findFirst().orElseThrow();
+      table =
+          files
+              .filter(f -> f.toString().endsWith(".sst"))
+              .max(Comparator.comparingLong(f -> f.toFile().length()))
+              .orElseThrow();
     }
     whole = Files.readAllBytes(table);
   }

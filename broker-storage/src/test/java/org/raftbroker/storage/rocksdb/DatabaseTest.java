@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
+import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.MutableColumnFamilyOptions;
 import org.rocksdb.RocksDB;
@@ -26,8 +27,9 @@ final class DatabaseTest {
     RocksDB db = RocksDB.open(directory.toString());
     ColumnFamilyHandle messages =
         db.createColumnFamily(new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY));
-    try (Database database =
-        new Database(db, List.of(db.getDefaultColumnFamily(), messages), directory)) {
+    try (ColumnFamilyOptions unused = new ColumnFamilyOptions();
+        Database database =
+            new Database(db, List.of(db.getDefaultColumnFamily(), messages), unused, directory)) {
       leaveFilesUnmerged(db);
       FutureTask<Boolean> writes =
           new FutureTask<>(() -> database.whileOpen("write", () -> writeLargeBatches(database)));

@@ -30,20 +30,37 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
    */
   CompletableFuture<MatchResponse> messages() {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
+    var prefetched = shard.reader().prefetch(firstRanges());
     int left = PatternReader.MAX_BYTES;
     for (int i = 0; i < Math.min(MAX_RANGES, page.ranges().size()) && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
-      // Skip ranges whose messages were removed. Reading such a range would return the subject's
-      // next message, which may be far larger.
+      List<StoredMessage> messages = prefetched.get(range);
       CompletableFuture<MessageRange> read =
-          range.toId() < shard.reader().firstId(range.subject())
-              ? CompletableFuture.completedFuture(new MessageRange(List.of(), range.toId()))
-              : shard.readLocal(range.subject(), range.fromId(), Math.min(range.bytes(), left));
+          messages == null
+              ? bySubject(range, left)
+              : CompletableFuture.completedFuture(new MessageRange(messages, range.toId()));
       reads.add(read);
       left -= Math.max(range.bytes(), bytesSoFar(read));
     }
     return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
         .thenApply(done -> response(reads));
+  }
+
+  /** Returns the ranges that fit into one response completely. */
+  private List<JournalPage.Range> firstRanges() {
+    long[] bytes = {0};
+    return page.ranges().stream()
+        .limit(MAX_RANGES)
+        .takeWhile(range -> (bytes[0] += range.bytes()) <= PatternReader.MAX_BYTES)
+        .toList();
+  }
+
+  private CompletableFuture<MessageRange> bySubject(JournalPage.Range range, int maxBytes) {
+    // Skip ranges whose messages were removed. Reading such a range would return the subject's
+    // next message, which may be far larger.
+    return range.toId() < shard.reader().firstId(range.subject())
+        ? CompletableFuture.completedFuture(new MessageRange(List.of(), range.toId()))
+        : shard.readLocal(range.subject(), range.fromId(), Math.min(range.bytes(), maxBytes));
   }
 
   private static int bytesSoFar(CompletableFuture<MessageRange> read) {

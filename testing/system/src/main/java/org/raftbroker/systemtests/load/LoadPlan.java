@@ -13,7 +13,8 @@ import java.util.List;
  * @param streamPublishersPerNode publishers that use keys and send frames of one to {@link
  *     StreamPublisher#MAX_FRAME} messages
  * @param messagesPerSecond maximum rate per publisher
- * @param bodyBytes minimum body size; half of the bodies are larger, up to twice this size
+ * @param bodyBytes the usual body size; some bodies are up to twice as large, and a quarter are
+ *     tiny
  * @param staying subscribers per node that never reconnect
  * @param resuming subscribers on each node that resume on another node when their stream breaks
  * @param replaying subscribers on each node that start with the earliest message, and resume
@@ -47,7 +48,7 @@ public record LoadPlan(
         List.of("orders", "payments", "stock.in", "stock.out", "audit", "clicks.web").stream()
             .map(name -> prefix + "." + name)
             .toList();
-    return new LoadPlan(subjects, 2, 1, 5, 64, 2, 2, 1, 1, 2, 1);
+    return new LoadPlan(subjects, 2, 1, 5, 256, 2, 2, 1, 1, 2, 1);
   }
 
   public LoadPlan withMessagesPerSecond(double each) {

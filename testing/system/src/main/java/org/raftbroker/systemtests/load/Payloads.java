@@ -20,6 +20,9 @@ final class Payloads {
 
   ByteString next() {
     byte[] name = (publisher + "#" + ++count + " ").getBytes(StandardCharsets.UTF_8);
+    if (count % 4 == 0) {
+      return ByteString.copyFrom(name); // the store keeps small bodies inline
+    }
     int size = Math.max(minBytes, name.length);
     if (random.nextBoolean()) {
       size += random.nextInt(minBytes + 1);

@@ -52,7 +52,9 @@ public final class SteadyPublisher implements AutoCloseable {
   }
 
   private void publish() {
-    String body = client.node() + " " + offered.incrementAndGet();
+    int number = offered.incrementAndGet();
+    // The store keeps small and large bodies in different places.
+    String body = client.node() + " " + number + ".".repeat(number % 2 * 300);
     PublishRequest request =
         PublishRequest.newBuilder()
             .setSubject(subject)

@@ -1,0 +1,166 @@
+package org.raftbroker.storage.rocksdb;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.rocksdb.Database.Row;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
+
+/**
+ * Stores frames in arrival order, so that their files never overlap, and compaction does not
+ * rewrite them (key-value separation; Lu et al., WiscKey, 2016). The message rows are the index by
+ * subject. A removal deletes only the message row; {@link LogCleaner} reclaims the frame later.
+ *
+ * <p>Only the apply thread writes; any thread may read.
+ */
+record MessageLog(Database db) {
+  /** Smaller frames stay inline, because a second row would cost more than rewriting them. */
+  static final int MIN_FRAME_BYTES = 256;
+
+  /** A position consists of a log index, and this many bits for the offset within the entry. */
+  private static final int OFFSET_BITS = 16;
+
+  /** Writes the message that is at the given offset among an entry's messages. */
+  void put(WriteBatch batch, Changes changes, int offset, long number) throws RocksDBException {
+    StoredMessage message = changes.messages().get(offset);
+    byte[] value = message.frame();
+    long position = position(changes.logIndex(), offset);
+    if (changes.level() >= FeatureLevel.RECOVERY
+        && value.length >= MIN_FRAME_BYTES
+        && position != FramePointer.INLINE) {
+      batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
+      value = FramePointer.to(position, value).value();
+    }
+    batch.put(db.messages, Rows.messageKey(number, message.id()), value);
+  }
+
+  private static long position(long logIndex, long offset) {
+    return offset >> OFFSET_BITS == 0 ? (logIndex << OFFSET_BITS) | offset : FramePointer.INLINE;
+  }
+
+  /** Returns the key that a message of a journal range has, unless it is inline. */
+  private static byte[] frameKey(JournalPage.Range range, long number, long id) {
+    long offset = range.position().offset() + id - range.fromId();
+    return Rows.frameKey(position(range.position().logIndex(), offset), number, id);
+  }
+
+  private static byte[] frameKey(Row row) {
+    return Rows.frameKey(
+        FramePointer.of(row.value()).position(),
+        Rows.number(row.key(), 0),
+        Rows.number(row.key(), 1));
+  }
+
+  /** Returns a message's frame, or null if it has none. */
+  byte @Nullable [] frame(long number, long id) {
+    byte[] key = Rows.messageKey(number, id);
+    byte[] value = db.get(db.messages, key);
+    return value == null || FramePointer.isInline(value)
+        ? value
+        : checked(key, db.get(db.frames(), frameKey(new Row(key, value))));
+  }
+
+  /**
+   * Like {@link #frame}, but returns {@link Database#NOT_IN_MEMORY} instead of reading the disk.
+   */
+  byte @Nullable [] frameInMemory(long number, long id) {
+    byte[] key = Rows.messageKey(number, id);
+    byte[] value = db.getInMemory(db.messages, key);
+    if (value == null || value == Database.NOT_IN_MEMORY || FramePointer.isInline(value)) {
+      return value;
+    }
+    byte[] frame = db.getInMemory(db.frames(), frameKey(new Row(key, value)));
+    return frame == null ? Database.NOT_IN_MEMORY : frame;
+  }
+
+  /**
+   * Returns the messages of the given message rows, with one lookup for all frames. Returns null if
+   * a message has been removed since its row was read.
+   */
+  @Nullable List<StoredMessage> messages(Subject subject, List<Row> rows) {
+    List<byte[]> keys = new ArrayList<>();
+    for (Row row : rows) {
+      if (!FramePointer.isInline(row.value())) {
+        keys.add(frameKey(row));
+      }
+    }
+    var frames = frames(keys).iterator();
+    List<StoredMessage> messages = new ArrayList<>(rows.size());
+    for (Row row : rows) {
+      byte[] frame =
+          FramePointer.isInline(row.value()) ? row.value() : checked(row.key(), frames.next());
+      if (frame == null) {
+        return null;
+      }
+      messages.add(StoredMessage.ofFrame(subject, frame));
+    }
+    return messages;
+  }
+
+  /**
+   * Implements {@code JournalReader.prefetch}. It bypasses the message rows, so it detects removals
+   * from the log time and the subjects' states.
+   */
+  Map<JournalPage.Range, List<StoredMessage>> messages(
+      List<JournalPage.Range> ranges,
+      long logMillis,
+      Function<Subject, @Nullable SubjectState> states) {
+    List<JournalPage.Range> retained = new ArrayList<>();
+    List<byte[]> keys = new ArrayList<>();
+    for (JournalPage.Range range : ranges) {
+      SubjectState state =
+          db.hasFrames() && range.bytes() >= range.count() * MIN_FRAME_BYTES
+              ? states.apply(range.subject())
+              : null;
+      if (state != null
+          && range.fromId() >= state.firstId()
+          && range.fromId() > state.evictedId()) {
+        retained.add(range);
+        for (long id = range.fromId(); id <= range.toId(); id++) {
+          keys.add(frameKey(range, state.number(), id));
+        }
+      }
+    }
+    var frames = frames(keys).iterator();
+    Map<JournalPage.Range, List<StoredMessage>> found = new HashMap<>();
+    for (JournalPage.Range range : retained) {
+      List<StoredMessage> messages = new ArrayList<>();
+      for (int i = 0; i < range.count(); i++) {
+        byte[] frame = frames.next();
+        if (frame != null) {
+          messages.add(StoredMessage.ofFrame(range.subject(), frame));
+        }
+      }
+      messages.removeIf(message -> message.isExpiredAt(logMillis));
+      if (messages.size() == range.count()) {
+        found.put(range, messages);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the frame for each key, or null. It may belong to a removed message. */
+  private List<byte @Nullable []> frames(List<byte[]> keys) {
+    return keys.isEmpty() ? List.of() : db.getAll(db.frames(), keys);
+  }
+
+  /** A frame may be missing only if its message row has just been deleted. */
+  private byte @Nullable [] checked(byte[] messageKey, byte @Nullable [] frame) {
+    if (frame == null && db.get(db.messages, messageKey) != null) {
+      throw db.damage(
+          "has no frame for message %s of subject %s"
+              .formatted(Rows.number(messageKey, 1), Rows.number(messageKey, 0)));
+    }
+    return frame;
+  }
+}

@@ -1,0 +1,218 @@
+package org.raftbroker.storage.rocksdb;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntPredicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.StoreException;
+import org.rocksdb.SstFileMetaData;
+
+final class MessageLogTest {
+  private static final int MIB = 1 << 20;
+  private static final int SUBJECTS = 7;
+  private static final Subject ORDERS = new Subject("orders");
+
+  private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+  private final Random random = new Random(1);
+  private long now = 1;
+  private RocksShardStore store;
+  @TempDir Path directory;
+
+  @BeforeEach
+  void open() {
+    store = stores.open(directory.resolve("store"));
+  }
+
+  @AfterEach
+  void close() {
+    store.close();
+    stores.close();
+  }
+
+  @Test
+  void readsRowsOfBothKindsAndCreatesTheLogOnlyAtItsLevel() {
+    entry(store, 1).atLevel(FeatureLevel.ISOLATION).append(ORDERS, body(1000)).write();
+    assertThat(store.db.hasFrames()).isFalse();
+    for (int id = 2; id <= 25; id++) {
+      entry(store, id).atLevel(FeatureLevel.RECOVERY).append(ORDERS, body(id % 2 * 1000)).write();
+    }
+    var state = store.reader().subject(ORDERS);
+
+    reopen();
+
+    assertThat(frames()).isEqualTo(12);
+    assertThat(store.reader().subject(ORDERS)).isEqualTo(state);
+    assertThat(store.reader().firstIdAtOrAfter(ORDERS, 7)).isEqualTo(7);
+    assertThat(store.reader().read(ORDERS, 1, MIB))
+        .hasSize(25)
+        .allSatisfy(
+            read ->
+                assertThat(store.reader().message(ORDERS, read.id()))
+                    .usingRecursiveComparison()
+                    .isEqualTo(read));
+  }
+
+  @Test
+  void reclaimsSpaceAroundLongLivedMessagesWhileTheyAreRead() {
+    publish(12, i -> i % 100 == 0);
+    expire();
+
+    CompletableFuture<Void> cleaning = CompletableFuture.runAsync(this::settle);
+    do {
+      assertThat(readable()).isEqualTo(120);
+    } while (!cleaning.isDone());
+    cleaning.join();
+
+    reopen();
+    assertThat(frames()).isEqualTo(readable()).isEqualTo(120);
+    assertThat(store.diskBytes()).isLessThan(MIB);
+  }
+
+  @Test
+  void rewritesOnlyTheFilesWithGarbage() {
+    publish(4, i -> true);
+    List<String> untouched = files();
+    publish(10, i -> i % 2 == 0);
+    publish(4, i -> true);
+    expire();
+
+    settle();
+
+    assertThat(frames()).isEqualTo(13_000);
+    assertThat(files()).containsAll(untouched);
+  }
+
+  @Test
+  void findsAFewLargeRemovedMessagesAmongManySmallOnes() {
+    for (int i = 0; i < 3000; i++) {
+      boolean isLarge = i % 500 == 250;
+      entry(store, now).append(ORDERS, body(isLarge ? MIB : 300), isLarge ? now + 1 : 0).write();
+    }
+    expire();
+
+    settle();
+
+    assertThat(frames()).isEqualTo(2994);
+  }
+
+  @Test
+  void staysBoundedWhileWritesKeepPaceWithRemovals() {
+    for (int second = 0; second < 30; second++) {
+      publish(1, i -> false);
+      expire();
+      store.compact(false, 4 * MIB);
+      assertThat(frames()).isLessThan(10_000);
+    }
+  }
+
+  @Test
+  void crashAfterCleaningLeavesNoRowWithoutItsFrame() throws IOException {
+    publish(1, i -> i == 0);
+    expire(); // only in the write buffer
+    LogCleaner cleaner = new LogCleaner(store.db);
+    cleaner.request(1);
+    assertThat(cleaner.clean(MIB)).isTrue();
+
+    stores.restore(directory.resolve("store"), directory.resolve("crashed"));
+    store.close();
+    store = stores.open(directory.resolve("crashed"));
+
+    assertThat(readable()).isOne();
+  }
+
+  @Test
+  void reportsAMissingFrameAsDamage() {
+    publish(1, i -> true);
+    store.db.deleteFrames(
+        Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
+
+    assertThatThrownBy(this::readable)
+        .isInstanceOfSatisfying(StoreException.class, e -> assertThat(e.isDamage()).isTrue());
+  }
+
+  @Test
+  void prefetchOmitsRemovedMessagesWhoseFramesRemain() {
+    publish(1, i -> i % 10 == 0);
+    expire();
+    JournalPage page =
+        Objects.requireNonNull(
+            store.reader().journal(JournalPosition.at(0), subject -> true, 1000));
+
+    assertThat(store.reader().prefetch(page.ranges()))
+        .hasSize(100)
+        .allSatisfy(
+            (range, messages) ->
+                assertThat(messages)
+                    .singleElement()
+                    .usingRecursiveComparison()
+                    .isEqualTo(store.reader().message(range.subject(), range.fromId())));
+  }
+
+  /** Writes files of 1,000 messages of 1 KiB. The next {@link #expire} removes the unkept ones. */
+  private void publish(int files, IntPredicate isKept) {
+    for (int file = 0; file < files; file++) {
+      EntryWriter next = entry(store, now);
+      for (int i = 0; i < 1000; i++) {
+        next.append(new Subject("s" + i % SUBJECTS), body(1024), isKept.test(i) ? 0 : now + 1);
+      }
+      next.write();
+      store.db.flush();
+    }
+  }
+
+  private void expire() {
+    entry(store, ++now).expire(Integer.MAX_VALUE).write();
+  }
+
+  private void settle() {
+    for (int second = 0; second < 4 * GarbageTracker.CHECKS; second++) {
+      store.compact(false, 4 * MIB);
+    }
+  }
+
+  private int readable() {
+    int count = 0;
+    for (int i = 0; i < SUBJECTS; i++) {
+      count += store.reader().read(new Subject("s" + i), 1, Integer.MAX_VALUE).size();
+    }
+    return count;
+  }
+
+  private int frames() {
+    return store
+        .db
+        .keys(store.db.frames(), Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME))
+        .size();
+  }
+
+  private List<String> files() {
+    return store.db.files(store.db.frames()).map(SstFileMetaData::fileName).toList();
+  }
+
+  private void reopen() {
+    store.db.flush();
+    store.close();
+    open();
+  }
+
+  private byte[] body(int bytes) {
+    byte[] body = new byte[bytes];
+    random.nextBytes(body);
+    return body;
+  }
+}
