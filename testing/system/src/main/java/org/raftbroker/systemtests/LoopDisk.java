@@ -15,18 +15,6 @@ public record LoopDisk(Path mount) {
   }
 
   public static LoopDisk mountAt(Path mount, int mebibytes) {
-    return mountAt(mount, mebibytes, "has_journal");
-  }
-
-  /**
-   * Mounts a disk whose writes can be throttled. It has no journal, because journal writes would
-   * bypass the cgroup.
-   */
-  static LoopDisk mountWithoutJournalAt(Path mount, int mebibytes) {
-    return mountAt(mount, mebibytes, "^has_journal");
-  }
-
-  private static LoopDisk mountAt(Path mount, int mebibytes, String feature) {
     String image = mount + ".image";
     try (RandomAccessFile file = new RandomAccessFile(image, "rw")) {
       file.setLength((long) mebibytes << 20);
@@ -34,14 +22,9 @@ public record LoopDisk(Path mount) {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", "-O", feature, image));
+    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", "-O", "has_journal", image));
     Command.run(List.of("mount", "-o", "loop", image, mount.toString()));
     return new LoopDisk(mount);
-  }
-
-  /** Flushes the page cache. */
-  void flush() {
-    Command.run(List.of("sync", "--file-system", mount.toString()));
   }
 
   /** Unmounts the disk lazily, because its node may still be running. */

@@ -32,7 +32,7 @@ final class Brokers {
   private final Testbed testbed;
   private final LocalCluster cluster;
   private final @Nullable PoweredCluster power;
-  private NodeSettings settings;
+  private final NodeSettings settings;
   private boolean runsPreviousRelease;
 
   /** Starts the nodes and registers them with the testbed for cleanup. */
@@ -155,12 +155,6 @@ final class Brokers {
       testbed.restart(n);
       cluster.awaitAllReplicas();
     }
-  }
-
-  /** Applies new storage settings with a rolling restart on the current build. */
-  void changeStorage(String yaml) {
-    settings = new NodeSettings(settings.plan(), yaml, settings.certificates());
-    upgrade();
   }
 
   /** Starts a split. The request is idempotent, and fails while shard 0 has no leader. */

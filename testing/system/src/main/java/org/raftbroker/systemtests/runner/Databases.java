@@ -112,12 +112,6 @@ final class Databases {
         > 0;
   }
 
-  /** Counts the PostgreSQL rows that hold per-subject data. */
-  long catalogRows() throws SQLException {
-    return count(primary, "SELECT count(*) FROM raftbroker.subjects")
-        + count(primary, "SELECT count(*) FROM raftbroker.reserved_ids");
-  }
-
   static long count(LocalPostgres server, String query) throws SQLException {
     try (Connection connection = DriverManager.getConnection(urlWithLogin(server));
         Statement statement = connection.createStatement();

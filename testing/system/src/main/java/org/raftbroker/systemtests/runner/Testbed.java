@@ -33,6 +33,7 @@ import org.raftbroker.systemtests.disk.ForgetfulDisk;
  */
 final class Testbed implements AutoCloseable {
   private static final Duration CATCH_UP = Duration.ofSeconds(30);
+  private static final Duration EVICTION_TIMEOUT = Duration.ofMinutes(15);
 
   final Plan plan;
   final Report report;
@@ -153,13 +154,6 @@ final class Testbed implements AutoCloseable {
     sidecars.forEach(envoy -> Wait.until("Envoy reaches all nodes", envoy::takesClients));
   }
 
-  /** Starts the databases, and connects the cluster to them with a rolling restart. */
-  void enableDatabases() throws IOException, InterruptedException {
-    databases = new Databases(this);
-    report.print("the databases are ready");
-    brokers().changeStorage(databases.settings());
-  }
-
   /**
    * Registers a resource to be closed with the testbed, before all resources that were registered
    * earlier.
@@ -219,7 +213,7 @@ final class Testbed implements AutoCloseable {
   void awaitEvicted(String prefix) {
     Wait.until(
         "the local copies are evicted",
-        Dataset.TIMEOUT,
+        EVICTION_TIMEOUT,
         () ->
             client().subjects().list(prefix).allMatch(subject -> subject.getStoredMessages() == 0));
   }

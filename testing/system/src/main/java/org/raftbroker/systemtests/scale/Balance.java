@@ -54,7 +54,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  public static Balance now(GrowingCluster cluster) {
+  private static Balance now(GrowingCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();
 

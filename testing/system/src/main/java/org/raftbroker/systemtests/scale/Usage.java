@@ -5,7 +5,6 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -27,13 +26,6 @@ public record Usage(long liveHeapBytes, long threads, long openFiles) {
   public static Usage of(BrokerProcess node) {
     long liveHeapBytes = liveHeapBytes(node.pid());
     return new Usage(liveHeapBytes, entries(node.pid(), "task"), entries(node.pid(), "fd"));
-  }
-
-  /** Returns the CPU time since the node's start, without disturbing the node. */
-  public static Duration cpu(BrokerProcess node) {
-    return ProcessHandle.of(node.pid())
-        .flatMap(process -> process.info().totalCpuDuration())
-        .orElseThrow(() -> new IllegalStateException("cannot read the CPU time of " + node.id()));
   }
 
   private static long entries(long pid, String directory) {

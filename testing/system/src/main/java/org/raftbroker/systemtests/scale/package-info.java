@@ -1,6 +1,6 @@
 /**
- * The workload of {@code testing/shards}, and measurements of replica balance and node resource
- * usage. Uses only the public cluster classes and Linux process statistics.
+ * Measurements of replica balance and node resource usage. Uses only the public cluster classes and
+ * Linux process statistics.
  */
 @NullMarked
 package org.raftbroker.systemtests.scale;
