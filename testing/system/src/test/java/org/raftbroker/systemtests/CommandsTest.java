@@ -18,7 +18,7 @@ class CommandsTest {
     assertRejected(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
     assertRejected(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
     assertRejected(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
-    assertRejected(Compare.commandLine(), "known: [raftbroker, nats, ", "--only", "rabbit");
+    assertRejected(Compare.commandLine(), "known: [raftbroker, previous, ", "--only", "rabbit");
   }
 
   @Test

@@ -2,6 +2,8 @@ package org.raftbroker.systemtests.cluster;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import org.raftbroker.systemtests.Command;
 
 /** Locates this repository's {@code bin/broker-server}. */
 public final class ServerProgram {
@@ -33,5 +35,11 @@ public final class ServerProgram {
       }
     }
     throw new IllegalStateException("no " + LAUNCHER + " in or above " + start);
+  }
+
+  /** Returns the launcher of the previous release, which is built on first use. */
+  public static Path previousRelease() {
+    String script = repository().resolve("testing/previous-release").toString();
+    return Path.of(Command.run(List.of(script)).strip()).resolve(LAUNCHER);
   }
 }

@@ -5,16 +5,21 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import org.raftbroker.systemtests.cluster.EnvoyProcess;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+import org.raftbroker.systemtests.runner.Deployment;
 
 /** A broker system to benchmark, with its settings. */
 public enum Contender {
   RAFTBROKER("raftbroker", "RaftBroker", "default settings", "fsynced by a majority"),
+  PREVIOUS("previous", "RaftBroker", "default settings", "fsynced by a majority"),
   NATS("nats", "NATS JetStream", "`sync_interval: always`", "fsynced by a majority"),
   NATS_DEFAULT(
       "nats-default", "NATS JetStream", "default settings", "in the page cache of a majority"),
   KAFKA("kafka", "Kafka", "default settings", "in the page cache of all replicas in sync"),
   PRODUCTION(
-      "production", "RaftBroker", "mTLS, Envoy, Cassandra and PostgreSQL", "fsynced by a majority");
+      "production", "RaftBroker", "mTLS, Envoy, Cassandra and PostgreSQL", "fsynced by a majority"),
+  TIER("tier", "RaftBroker", "database tier", "fsynced by a majority"),
+  PREVIOUS_TIER("previous-tier", "RaftBroker", "database tier", "fsynced by a majority");
 
   /** The system's name on the command line. */
   public final String id;
@@ -50,32 +55,42 @@ public enum Contender {
    */
   public Optional<String> prepare() throws InterruptedException {
     return switch (this) {
-      case RAFTBROKER -> RaftBrokerServers.prepare();
+      case RAFTBROKER, PREVIOUS, TIER, PREVIOUS_TIER -> RaftBrokerServers.prepare(launcher());
       case PRODUCTION ->
-          EnvoyProcess.program().isEmpty() ? Optional.of("Envoy") : RaftBrokerServers.prepare();
+          EnvoyProcess.program().isEmpty()
+              ? Optional.of("Envoy")
+              : RaftBrokerServers.prepare(launcher());
       case NATS, NATS_DEFAULT -> NatsServers.prepare();
       case KAFKA -> KafkaServers.prepare();
     };
   }
 
-  /** Returns whether a suite is measured for this system. */
-  public boolean runs(Suite suite) {
-    return switch (this) {
-      case RAFTBROKER, NATS, NATS_DEFAULT -> true;
-      case KAFKA -> suite != Suite.CONSUMERS;
-      // A short, heavy load would only fill the archive backlog; see testing/databases speed.
-      case PRODUCTION -> suite == Suite.LATENCY || suite == Suite.CALLERS;
-    };
+  /** Returns whether messages leave the brokers' disks as soon as they are in Cassandra. */
+  boolean evictsAtOnce() {
+    return this == TIER || this == PREVIOUS_TIER;
+  }
+
+  private Path launcher() {
+    return this == PREVIOUS || this == PREVIOUS_TIER
+        ? ServerProgram.previousRelease()
+        : ServerProgram.launcher();
   }
 
   /** Starts three servers with empty disks, prepending {@code prefix} to their command lines. */
   Servers start(Path directory, List<String> prefix) throws Exception {
     return switch (this) {
-      case RAFTBROKER -> RaftBrokerServers.embedded(directory, prefix);
-      case PRODUCTION -> RaftBrokerServers.production(directory, prefix);
+      case RAFTBROKER, PREVIOUS -> RaftBrokerServers.embedded(launcher(), directory, prefix);
+      case PRODUCTION -> RaftBrokerServers.of(Deployment.production(directory, prefix));
+      case TIER, PREVIOUS_TIER ->
+          RaftBrokerServers.of(Deployment.evictingAtOnce(launcher(), directory, prefix));
       case NATS -> new NatsServers(directory, prefix, "sync_interval: always");
       case NATS_DEFAULT -> new NatsServers(directory, prefix, "");
       case KAFKA -> new KafkaServers(directory, prefix);
     };
+  }
+
+  @Override
+  public String toString() {
+    return id;
   }
 }

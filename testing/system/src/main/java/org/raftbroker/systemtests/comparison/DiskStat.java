@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.OptionalLong;
 
 /**
  * Disk statistics from Linux's {@code /sys}. Unlike process statistics, they include the file
@@ -17,20 +16,20 @@ final class DiskStat {
   private DiskStat() {}
 
   /**
-   * Flushes the page cache, and returns the total bytes written to a directory's disk; empty if its
-   * file system has no block device, as with an overlay.
+   * Returns the total bytes written to a directory's disk; NaN if its file system has no block
+   * device, as with an overlay.
    */
-  static OptionalLong bytesWritten(Path directory) throws IOException, InterruptedException {
+  static double bytesWritten(Path directory) throws IOException {
     Path disk = Path.of(Files.getFileStore(directory).name());
     if (!Files.exists(disk)) {
-      return OptionalLong.empty();
+      return Double.NaN;
     }
     Path stat =
         Path.of("/sys/class/block").resolve(disk.toRealPath().getFileName()).resolve("stat");
-    if (!Files.exists(stat) || new ProcessBuilder("sync").start().waitFor() != 0) {
-      return OptionalLong.empty();
+    if (!Files.exists(stat)) {
+      return Double.NaN;
     }
     List<String> fields = List.of(Files.readString(stat).strip().split(" +", -1));
-    return OptionalLong.of(Long.parseLong(fields.get(SECTORS_WRITTEN)) * SECTOR_BYTES);
+    return Double.parseDouble(fields.get(SECTORS_WRITTEN)) * SECTOR_BYTES;
   }
 }

@@ -165,11 +165,6 @@ final class KafkaServers implements Servers {
     return (subject, body, key) -> send(producer, subject, body);
   }
 
-  @Override
-  public boolean acceptsKeys() {
-    return false;
-  }
-
   private static CompletableFuture<?> send(
       KafkaProducer<String, byte[]> producer, String subject, byte[] body) {
     CompletableFuture<Long> offset = new CompletableFuture<>();

@@ -2,9 +2,8 @@ package org.raftbroker.systemtests.comparison;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
@@ -13,6 +12,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
@@ -24,12 +24,7 @@ final class Load {
   static final String SUBJECTS = "comparison.";
   static final int TIMEOUT_SECONDS = 120;
 
-  /** Bodies are slices of random data, so that compression does not help any system. */
-  private static final byte[] NOISE = new byte[1 << 20];
-
-  static {
-    new Random(7).nextBytes(NOISE);
-  }
+  private static final int POLL_MILLIS = 20;
 
   private final Servers servers;
   private final Workload workload;
@@ -38,6 +33,9 @@ final class Load {
   private final List<Recorder> microsByServer =
       Stream.generate(() -> new Recorder(3)).limit(Servers.COUNT).toList();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+  private final List<Servers.Subscriber> subscribers = new ArrayList<>();
+  private final List<Thread> threads = new ArrayList<>();
+  private int leader;
   private volatile boolean stopped;
 
   Load(Servers servers, Workload workload) {
@@ -52,52 +50,66 @@ final class Load {
    * @throws IllegalStateException if a message was not acknowledged, which makes the rate
    *     meaningless
    */
-  Sample run(List<Servers.Publishing> ways, Duration before, Duration measured) throws Exception {
-    List<Servers.Subscriber> subscribers = new ArrayList<>();
+  Sample run(List<Servers.Publishing> publishers, Duration before, Duration measured)
+      throws Exception {
+    start(publishers);
+    Thread.sleep(before.toMillis());
+    long startNanos = System.nanoTime();
+    Sample sample = measureUntil(() -> System.nanoTime() - startNanos >= measured.toNanos());
+    stop();
+    // The messages that were in flight at the end may be the slowest.
+    return sample.plus(new Sample(0, 0, 0, takeLatencies(), 0, Cost.NONE));
+  }
+
+  void start(List<Servers.Publishing> publishers) throws Exception {
     for (int i = 0; i < workload.subscribers(); i++) {
       subscribers.add(servers.subscribe(i % Servers.COUNT, SUBJECTS + 0, delivered::increment));
     }
-    int leader = servers.leader().orElse(0);
-    List<Thread> threads = new ArrayList<>();
-    for (Servers.Publishing mode : ways) {
+    leader = servers.leader().orElse(0);
+    for (Servers.Publishing publisher : publishers) {
       int first = threads.size();
-      Thread thread = new Thread(() -> publish(mode, first));
+      Thread thread = new Thread(() -> publish(publisher, first));
       thread.start();
       threads.add(thread);
     }
-    Thread.sleep(before.toMillis());
-    Sample sample = count(measured, leader);
-    stopped = true;
-    for (Thread thread : threads) {
-      thread.join();
-    }
-    // Collect the latencies last, because the messages that were in flight at the end may be the
-    // slowest.
-    sample = sample.plus(new Sample(0, 0, 0, takeLatencies(leader), 0, 0));
-    subscribers.forEach(Servers.Subscriber::close);
-    if (failure.get() != null) {
-      throw new IllegalStateException(workload + ": a message failed", failure.get());
-    }
-    return sample;
   }
 
-  private Sample count(Duration measured, int leader) throws InterruptedException {
+  Sample measureUntil(BooleanSupplier isDone) throws InterruptedException {
     microsByServer.forEach(Recorder::reset);
     long start = System.nanoTime();
     long acknowledgedBefore = acknowledged.sum();
     long deliveredBefore = delivered.sum();
     double cpuBefore = cpuSeconds();
-    Thread.sleep(measured.toMillis());
+    while (!isDone.getAsBoolean()) {
+      requireNoFailure();
+      Thread.sleep(POLL_MILLIS);
+    }
     return new Sample(
         (System.nanoTime() - start) / 1e9,
         acknowledged.sum() - acknowledgedBefore,
         delivered.sum() - deliveredBefore,
-        takeLatencies(leader),
+        takeLatencies(),
         cpuSeconds() - cpuBefore,
-        servers.pids().stream().mapToLong(ProcessStat::residentBytes).max().orElseThrow());
+        Cost.NONE);
   }
 
-  private List<Histogram> takeLatencies(int leader) {
+  /** Stops publishing, and waits for the messages in flight. */
+  void stop() throws InterruptedException {
+    stopped = true;
+    for (Thread thread : threads) {
+      thread.join();
+    }
+    subscribers.forEach(Servers.Subscriber::close);
+    requireNoFailure();
+  }
+
+  private void requireNoFailure() {
+    if (failure.get() != null) {
+      throw new IllegalStateException(workload + ": a message failed", failure.get());
+    }
+  }
+
+  private List<Histogram> takeLatencies() {
     return IntStream.range(leader, leader + Servers.COUNT)
         .mapToObj(n -> microsByServer.get(n % Servers.COUNT).getIntervalHistogram())
         .toList();
@@ -113,7 +125,7 @@ final class Load {
     try {
       for (long n = first; !stopped; n++) {
         acquire(free, 1);
-        byte[] body = body(n, workload.bodyBytes());
+        byte[] body = body(workload.bodyBytes());
         Recorder micros = microsByServer.get((int) (n % Servers.COUNT));
         String key = workload.hasRandomKeys() ? randomKey() : "";
         long dueNanos = awaitDue(startNanos, n);
@@ -127,9 +139,11 @@ final class Load {
     }
   }
 
-  static byte[] body(long message, int bytes) {
-    int from = (int) (message * bytes % NOISE.length);
-    return Arrays.copyOfRange(NOISE, from, from + bytes);
+  /** Returns random data, so that compression does not help any system. */
+  static byte[] body(int bytes) {
+    byte[] body = new byte[bytes];
+    new SplittableRandom().nextBytes(body);
+    return body;
   }
 
   private static void acquire(Semaphore free, int permits)

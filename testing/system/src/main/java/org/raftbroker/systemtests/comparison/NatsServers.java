@@ -4,6 +4,7 @@ import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
 import io.nats.client.JetStream;
 import io.nats.client.JetStreamApiException;
+import io.nats.client.JetStreamSubscription;
 import io.nats.client.Nats;
 import io.nats.client.Options;
 import io.nats.client.PublishOptions;
@@ -39,6 +40,7 @@ final class NatsServers implements ConsumerServers {
   private final PortBlock ports = PortBlock.reserve();
   private final ServerProcesses processes;
   private final List<Connection> connections = new ArrayList<>();
+  private final List<Connection> readers = new ArrayList<>();
 
   /**
    * Starts the servers.
@@ -46,7 +48,8 @@ final class NatsServers implements ConsumerServers {
    * @param jetStreamSettings the contents of the {@code jetstream} section of the configuration
    *     file
    */
-  NatsServers(Path directory, List<String> prefix, String jetStreamSettings) throws IOException {
+  NatsServers(Path directory, List<String> prefix, String jetStreamSettings)
+      throws IOException, InterruptedException {
     processes = new ServerProcesses(prefix);
     String routes =
         IntStream.range(0, COUNT)
@@ -91,6 +94,7 @@ final class NatsServers implements ConsumerServers {
           .until(
               () ->
                   connect(url(server)).jetStream().publish(Load.SUBJECTS + 0, new byte[0]) != null);
+      readers.add(connect(url(server)));
     }
   }
 
@@ -171,13 +175,13 @@ final class NatsServers implements ConsumerServers {
 
   @Override
   public Subscriber subscribe(int server, String subject, Runnable onMessage)
-      throws IOException, InterruptedException, JetStreamApiException {
+      throws IOException, JetStreamApiException {
     return read(server, subject, DeliverPolicy.New, onMessage);
   }
 
   @Override
   public Subscriber replay(int server, String subjects, Runnable onMessage)
-      throws IOException, InterruptedException, JetStreamApiException {
+      throws IOException, JetStreamApiException {
     return read(server, subjects, DeliverPolicy.All, onMessage);
   }
 
@@ -213,11 +217,11 @@ final class NatsServers implements ConsumerServers {
   }
 
   private Subscriber read(int server, String subject, DeliverPolicy start, Runnable onMessage)
-      throws IOException, InterruptedException, JetStreamApiException {
-    Connection connection = connect(url(server));
+      throws IOException, JetStreamApiException {
+    Connection connection = readers.get(server);
     Dispatcher dispatcher = connection.createDispatcher();
     dispatcher.setPendingLimits(-1, -1); // by default, a slow consumer drops messages
-    var unused =
+    JetStreamSubscription subscription =
         connection
             .jetStream()
             .subscribe(
@@ -225,11 +229,23 @@ final class NatsServers implements ConsumerServers {
                 dispatcher,
                 message -> onMessage.run(),
                 false,
-                PushSubscribeOptions.builder()
+                PushSubscribeOptions.builder().stream(STREAM)
                     .ordered(true)
                     .configuration(ConsumerConfiguration.builder().deliverPolicy(start).build())
                     .build());
-    return () -> close(connection);
+    return () -> {
+      connection.closeDispatcher(dispatcher);
+      deleteConsumer(connection, subscription.getConsumerName());
+    };
+  }
+
+  /** Deletes a consumer, which would otherwise slow down later measurements until it expires. */
+  private static void deleteConsumer(Connection connection, String name) {
+    try {
+      connection.jetStreamManagement().deleteConsumer(STREAM, name);
+    } catch (IOException | JetStreamApiException e) {
+      System.err.println("cannot delete the NATS consumer " + name + ": " + e);
+    }
   }
 
   private static void close(Connection connection) {

@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** Process statistics from Linux's {@code /proc}. */
 final class ProcessStat {
@@ -18,9 +20,9 @@ final class ProcessStat {
 
   private ProcessStat() {}
 
-  static long residentBytes(long pid) {
+  static long peakResidentBytes(long pid) {
     for (String line : read(pid, "status").split("\n", -1)) {
-      if (line.startsWith("VmRSS:")) {
+      if (line.startsWith("VmHWM:")) {
         return Long.parseLong(line.replaceAll("\\D", "")) * 1024;
       }
     }
@@ -28,10 +30,31 @@ final class ProcessStat {
   }
 
   static double cpuSeconds(long pid) {
-    String stat = read(pid, "stat");
+    return cpuSeconds(read(pid, "stat"));
+  }
+
+  private static double cpuSeconds(String stat) {
     List<String> fields = List.of(stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1));
     return (Long.parseLong(fields.get(UTIME)) + Long.parseLong(fields.get(STIME)))
         / TICKS_PER_SECOND;
+  }
+
+  /** Returns the CPU time of each of HotSpot's compiler threads; empty for other programs. */
+  static Map<Path, Double> cpuSecondsByCompiler(long pid) throws IOException {
+    Map<Path, Double> seconds = new HashMap<>();
+    try (var threads = Files.newDirectoryStream(Path.of("/proc/" + pid, "task"))) {
+      for (Path thread : threads) {
+        try {
+          String stat = Files.readString(thread.resolve("stat"));
+          if (stat.contains(" CompilerThre")) { // Linux truncates thread names
+            seconds.put(thread, cpuSeconds(stat));
+          }
+        } catch (IOException exited) {
+          // The thread exited after it was listed.
+        }
+      }
+    }
+    return seconds;
   }
 
   private static String read(long pid, String file) {

@@ -7,12 +7,12 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.Publisher;
@@ -28,7 +28,6 @@ import org.raftbroker.systemtests.cluster.ClientAccess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
-import org.raftbroker.systemtests.cluster.ServerProgram;
 import org.raftbroker.systemtests.runner.Deployment;
 
 /** Three RaftBroker nodes, on the Java version and with the AOT cache of the container image. */
@@ -37,50 +36,56 @@ final class RaftBrokerServers implements ConsumerServers {
   private static final int SHIPPED_JAVA = 25;
 
   private final LocalCluster cluster;
+  private final String version;
   private final ClientAccess access;
-  private final Runnable stop;
+  private final @Nullable Deployment deployment;
   private final List<NodeClient> plainClients;
 
   /** Each client initially connects to a different server. */
   private final List<BrokerClient> clients;
 
+  private final List<BrokerClient> readers;
   private final List<BrokerClient> workers = new ArrayList<>();
 
-  private RaftBrokerServers(LocalCluster cluster, ClientAccess access, Runnable stop) {
+  private RaftBrokerServers(
+      LocalCluster cluster, ClientAccess access, @Nullable Deployment deployment) {
     this.cluster = cluster;
     this.access = access;
-    this.stop = stop;
+    this.deployment = deployment;
+    version = cluster.describe(1).getVersion();
     clients = IntStream.range(0, COUNT).mapToObj(this::connect).toList();
+    readers = IntStream.range(0, COUNT).mapToObj(this::connect).toList();
     plainClients = IntStream.rangeClosed(1, COUNT).mapToObj(access::connectTo).toList();
   }
 
   /** Creates the AOT cache if necessary, and returns the missing prerequisite, if any. */
-  static Optional<String> prepare() {
+  static Optional<String> prepare(Path launcher) {
     if (!Command.run(List.of(Programs.serverJava(), "-version"))
         .contains("version \"" + SHIPPED_JAVA)) {
       return Optional.of("Java " + SHIPPED_JAVA + " in JAVA_HOME");
     }
-    Command.run(List.of(ServerProgram.launcher().resolveSibling("archive-classes").toString()));
+    Command.run(List.of(launcher.resolveSibling("archive-classes").toString()));
     return Optional.empty();
   }
 
-  static Servers embedded(Path directory, List<String> prefix) {
+  static Servers embedded(Path launcher, Path directory, List<String> prefix) {
     LocalCluster cluster =
-        LocalCluster.start(
+        LocalCluster.startBuild(
+            launcher,
             new ClusterSpec(COUNT, DEFAULT_SHARDS, ""),
             directory,
             directory,
-            place -> place.withCommandPrefix(prefix));
+            place -> place.withCommandPrefix(prefix),
+            n -> "");
     List<String> addresses =
         IntStream.rangeClosed(1, COUNT)
             .mapToObj(n -> "127.0.0.1:" + cluster.node(n).place().grpcPort())
             .toList();
-    return new RaftBrokerServers(cluster, new ClientAccess(addresses, null), cluster::close);
+    return new RaftBrokerServers(cluster, new ClientAccess(addresses, null), null);
   }
 
-  static Servers production(Path directory, List<String> prefix) throws Exception {
-    Deployment deployment = new Deployment(directory, prefix);
-    return new RaftBrokerServers(deployment.cluster(), deployment.access(), deployment::close);
+  static Servers of(Deployment deployment) {
+    return new RaftBrokerServers(deployment.cluster(), deployment.access(), deployment);
   }
 
   private BrokerClient connect(int server) {
@@ -94,8 +99,7 @@ final class RaftBrokerServers implements ConsumerServers {
 
   @Override
   public String version() {
-    return Objects.requireNonNullElse(
-        BrokerClient.class.getPackage().getImplementationVersion(), "");
+    return version;
   }
 
   @Override
@@ -183,16 +187,19 @@ final class RaftBrokerServers implements ConsumerServers {
     }
   }
 
+  @Override
+  public void awaitEvicted(String prefix) {
+    if (deployment != null) {
+      deployment.awaitEvicted(prefix);
+    }
+  }
+
   private Subscriber startReader(int server, String subject, StartAt start, Runnable onMessage)
       throws InterruptedException {
-    BrokerClient client = connect(server);
-    Subscription subscription = client.subscribe(subject, start);
+    Subscription subscription = readers.get(server).subscribe(subject, start);
     Thread reader = new Thread(() -> read(subscription, onMessage));
     reader.start();
-    return () -> {
-      subscription.close();
-      client.close();
-    };
+    return subscription::close;
   }
 
   private static void read(Subscription subscription, Runnable onMessage) {
@@ -214,8 +221,13 @@ final class RaftBrokerServers implements ConsumerServers {
   @Override
   public void close() {
     clients.forEach(BrokerClient::close);
+    readers.forEach(BrokerClient::close);
     workers.forEach(BrokerClient::close);
     plainClients.forEach(NodeClient::close);
-    stop.run();
+    if (deployment == null) {
+      cluster.close();
+    } else {
+      deployment.close();
+    }
   }
 }

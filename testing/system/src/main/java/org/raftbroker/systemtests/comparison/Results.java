@@ -4,6 +4,7 @@ import com.google.gson.Gson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,10 @@ public record Results(List<Turn> turns) {
     Files.write(file, turns.stream().map(gson::toJson).toList());
   }
 
+  static void append(Path file, Turn turn) throws IOException {
+    Files.write(file, List.of(new Gson().toJson(turn)), StandardOpenOption.APPEND);
+  }
+
   /** Splits the results, because figures of different profiles must not be combined. */
   public Map<Profile, Results> byProfile() {
     return turns.stream()
@@ -47,9 +52,7 @@ public record Results(List<Turn> turns) {
   String rounds(Contender contender) {
     var counts =
         Arrays.stream(Row.values())
-            .mapToLong(
-                row ->
-                    of(contender).stream().filter(turn -> turn.figures().containsKey(row)).count())
+            .mapToInt(row -> figures(contender, row).length)
             .filter(count -> count > 0)
             .boxed()
             .collect(Collectors.toCollection(TreeSet::new));
@@ -66,15 +69,24 @@ public record Results(List<Turn> turns) {
     return turns.stream().filter(turn -> turn.contender() == contender).toList();
   }
 
-  /** Returns the median of a system's measurements for a row, or empty if there are none. */
-  OptionalDouble median(Contender contender, Row row) {
-    double[] figures =
+  /** Returns a system's measurements for a row, in ascending order. */
+  double[] figures(Contender contender, Row row) {
+    return of(contender).stream()
+        .map(turn -> turn.figures().get(row))
+        .filter(Objects::nonNull)
+        .mapToDouble(Double::doubleValue)
+        .sorted()
+        .toArray();
+  }
+
+  /** Returns whether the JIT compilers were busy in the median round of a row. */
+  boolean wasCompiling(Contender contender, Row row) {
+    double[] shares =
         of(contender).stream()
-            .map(turn -> turn.figures().get(row))
-            .filter(Objects::nonNull)
-            .mapToDouble(Double::doubleValue)
+            .filter(turn -> turn.figures().containsKey(row))
+            .mapToDouble(Turn::compilerShare)
             .toArray();
-    return figures.length == 0 ? OptionalDouble.empty() : OptionalDouble.of(median(figures));
+    return shares.length > 0 && median(shares) >= WarmUp.MAX_COMPILER_SHARE;
   }
 
   /** Returns whether both RaftBroker and the baseline, NATS with fsync, were measured. */
@@ -88,10 +100,14 @@ public record Results(List<Turn> turns) {
    * @return empty if either system was not measured
    */
   OptionalDouble ratio(Row row) {
-    OptionalDouble ours = median(Contender.RAFTBROKER, row);
-    OptionalDouble theirs = median(Contender.NATS, row);
-    return ours.isPresent() && theirs.isPresent()
-        ? OptionalDouble.of(row.ratio(ours.getAsDouble(), theirs.getAsDouble()))
+    return ratio(row, Contender.RAFTBROKER, Contender.NATS);
+  }
+
+  OptionalDouble ratio(Row row, Contender contender, Contender baseline) {
+    double[] ours = figures(contender, row);
+    double[] theirs = figures(baseline, row);
+    return ours.length > 0 && theirs.length > 0
+        ? OptionalDouble.of(row.ratio(median(ours), median(theirs)))
         : OptionalDouble.empty();
   }
 

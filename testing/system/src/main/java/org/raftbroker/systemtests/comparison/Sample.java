@@ -10,7 +10,7 @@ import org.HdrHistogram.Histogram;
  * @param micros latencies from the scheduled send time to the acknowledgement. With {@link
  *     Workload.Mode#ALL_SERVERS}, each histogram belongs to one server, and the leader's is first
  * @param cpuSeconds CPU time of all servers
- * @param residentBytes highest resident memory of any server at the end
+ * @param cost what a {@link Meter} measured, which may include work before and after the interval
  */
 record Sample(
     double seconds,
@@ -18,7 +18,16 @@ record Sample(
     long delivered,
     List<Histogram> micros,
     double cpuSeconds,
-    long residentBytes) {
+    Cost cost) {
+
+  /** Returns a sample without latencies. */
+  static Sample of(long messages, long nanos) {
+    return new Sample(nanos / 1e9, messages, messages, List.of(), 0, Cost.NONE);
+  }
+
+  Sample withCost(Cost measured) {
+    return new Sample(seconds, acknowledged, delivered, micros, cpuSeconds, measured);
+  }
 
   Sample plus(Sample other) {
     List<Histogram> both =
@@ -31,7 +40,7 @@ record Sample(
         delivered + other.delivered,
         both,
         cpuSeconds + other.cpuSeconds,
-        Math.max(residentBytes, other.residentBytes));
+        cost.plus(other.cost));
   }
 
   double millis(double percentile) {
@@ -54,5 +63,17 @@ record Sample(
 
   double acknowledgedPerSecond() {
     return acknowledged / seconds;
+  }
+
+  double deliveredPerSecond() {
+    return delivered / seconds;
+  }
+
+  double writtenPerByte(Workload workload) {
+    return cost.bytesWritten() / Servers.COUNT / acknowledged / workload.bodyBytes();
+  }
+
+  double residentMib() {
+    return cost.residentBytes() / (double) (1 << 20);
   }
 }

@@ -48,12 +48,7 @@ interface Servers extends AutoCloseable {
     return OptionalInt.empty();
   }
 
-  /** Returns whether the system supports client-supplied idempotency keys. */
-  default boolean acceptsKeys() {
-    return true;
-  }
-
-  /** Subscribes to new messages, over a separate connection. */
+  /** Subscribes to new messages, over a connection that no publisher uses. */
   Subscriber subscribe(int server, String subject, Runnable onMessage) throws Exception;
 
   @Override

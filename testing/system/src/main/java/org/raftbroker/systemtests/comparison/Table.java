@@ -1,17 +1,37 @@
 package org.raftbroker.systemtests.comparison;
 
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.OptionalDouble;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Formats the results and the benchmark conditions as Markdown. */
 public final class Table {
   private static final String BEGIN = "<!-- written by testing/compare -->\n";
   private static final String END = "<!-- end of what testing/compare writes -->\n";
 
-  private Table() {}
+  private static final List<Ratio> RATIOS =
+      List.of(
+          new Ratio("RaftBroker : NATS with fsync", Contender.RAFTBROKER, Contender.NATS),
+          new Ratio("RaftBroker : previous release", Contender.RAFTBROKER, Contender.PREVIOUS),
+          new Ratio("database tier : previous release", Contender.TIER, Contender.PREVIOUS_TIER));
+
+  private record Ratio(String title, Contender contender, Contender baseline) {}
+
+  private final Results results;
+  private final List<Contender> contenders;
+  private final List<Ratio> ratios;
+
+  private Table(Results results) {
+    this.results = results;
+    contenders = results.contenders();
+    ratios =
+        RATIOS.stream()
+            .filter(ratio -> contenders.containsAll(List.of(ratio.contender, ratio.baseline)))
+            .toList();
+  }
 
   /** Replaces the table between the two marker comments in a page. */
   public static String replace(String page, String table) {
@@ -26,36 +46,41 @@ public final class Table {
   /** Returns one table per profile. */
   public static String markdown(Results results) {
     return results.byProfile().entrySet().stream()
-        .map(each -> each.getKey().description + "\n\n" + table(each.getValue()))
+        .map(each -> each.getKey().description + "\n\n" + new Table(each.getValue()).format())
         .collect(Collectors.joining("\n"));
   }
 
-  private static String table(Results results) {
-    List<Contender> contenders = results.contenders();
+  private String format() {
     StringBuilder text = new StringBuilder();
-    line(
-        text,
-        "",
-        contenders,
-        c -> c.system + " " + results.of(c).get(0).version(),
-        "RaftBroker : NATS with fsync");
-    text.append("| --- |").append(" --: |".repeat(contenders.size() + 1)).append('\n');
-    line(text, "settings", contenders, c -> c.settings, "");
-    line(text, "an acknowledged message is", contenders, c -> c.acknowledged, "");
+    text.append(line("", c -> c.system + " " + results.of(c).get(0).version(), Ratio::title));
+    text.append(line("---", c -> "--:", r -> "--:"));
+    text.append(line("settings", c -> c.settings, r -> ""));
+    text.append(line("an acknowledged message is", c -> c.acknowledged, r -> ""));
     for (Row row : Row.values()) {
-      if (contenders.stream().allMatch(c -> results.median(c, row).isEmpty())) {
-        continue;
+      if (contenders.stream().anyMatch(c -> results.figures(c, row).length > 0)) {
+        text.append(line(row.title, c -> cell(c, row), r -> cell(r, row)));
       }
-      var ratio = results.ratio(row);
-      line(
-          text,
-          row.title,
-          contenders,
-          c -> results.median(c, row).stream().mapToObj(row::show).findAny().orElse(""),
-          ratio.isPresent() ? ratio(ratio.getAsDouble()) : "");
     }
-    line(text, "rounds", contenders, results::rounds, "");
-    return text.append('\n').append(conditions(results)).toString();
+    text.append(line("rounds", results::rounds, r -> ""));
+    return text.append('\n').append(conditions()).toString();
+  }
+
+  private String cell(Contender contender, Row row) {
+    double[] figures = results.figures(contender, row);
+    if (figures.length == 0) {
+      return "";
+    }
+    String spread =
+        " (%s–%s)"
+            .formatted(row.showNumber(figures[0]), row.showNumber(figures[figures.length - 1]));
+    return row.show(Results.median(figures))
+        + (figures.length > 1 ? spread : "")
+        + (results.wasCompiling(contender, row) ? " †" : "");
+  }
+
+  private String cell(Ratio column, Row row) {
+    OptionalDouble ratio = results.ratio(row, column.contender, column.baseline);
+    return ratio.isPresent() ? ratio(ratio.getAsDouble()) : "";
   }
 
   /** Formats a ratio with two significant digits. */
@@ -63,20 +88,21 @@ public final class Table {
     return String.format(Locale.ROOT, ratio < 0.1 ? "%.3f" : ratio < 10 ? "%.2f" : "%.0f", ratio);
   }
 
-  private static String conditions(Results results) {
+  private String conditions() {
     Turn last = results.turns().get(results.turns().size() - 1);
     String missing =
-        Arrays.stream(Contender.values())
+        Stream.of(Contender.NATS, Contender.NATS_DEFAULT, Contender.KAFKA)
             .filter(contender -> !results.contenders().contains(contender))
             .map(contender -> contender.system + " with " + contender.settings)
             .collect(Collectors.joining("; "));
     return String.format(
         Locale.ROOT,
         """
-        Medians of all rounds, %s. Three servers and the load shared %d CPUs and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
-        After %d s of warm-up, each fixed rate was measured for %d s, synchronous publishers and work queues for %d s, writes with
-        2 GiB for %d s, and peak rates for %d s. Replays read %,d messages. The last column says how many times as good
-        RaftBroker is: **below 1 it loses**.%s
+        Medians of all rounds, with their range, %s. † marks figures for which JIT compilers used 5%% or more of the CPU time.
+        The servers and the load shared %d CPUs and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
+        Per round, fixed rates were measured for %d s, synchronous publishers and work queues for %d s, writes with 2 GiB for %d s,
+        and peak rates for %d s. Replays read %,d messages, or %,d per subject among 1,000; archiving used %,d messages.
+        A ratio says how many times as good RaftBroker is: **below 1 it loses**.%s
         """,
         results.turns().stream()
             .map(Turn::date)
@@ -86,23 +112,19 @@ public final class Table {
         last.processors(),
         last.memoryGib(),
         Results.median(results.turns().stream().mapToDouble(Turn::fsyncMillis).toArray()),
-        2 * Schedule.WARM_UP_UNITS * last.seconds(),
-        Schedule.STEADY_UNITS * last.seconds(),
-        Schedule.MEDIUM_UNITS * last.seconds(),
-        Schedule.WRITES_UNITS * last.seconds(),
+        Benchmark.LATENCY.units * last.seconds(),
+        Benchmark.CALLERS.units * last.seconds(),
+        Benchmark.WRITES.units * last.seconds(),
         last.seconds(),
-        Schedule.BACKLOG_PER_SECOND * last.seconds(),
+        Trials.REPLAYED * last.seconds(),
+        Trials.INTERLEAVED * last.seconds() / Workload.MANY_SUBJECTS.subjects(),
+        Trials.ARCHIVED * last.seconds(),
         missing.isEmpty() ? "" : " Not measured: " + missing + ".");
   }
 
-  private static void line(
-      StringBuilder text,
-      String title,
-      List<Contender> contenders,
-      Function<Contender, String> cell,
-      String last) {
-    text.append("| ").append(title).append(" |");
-    contenders.forEach(contender -> text.append(' ').append(cell.apply(contender)).append(" |"));
-    text.append(' ').append(last).append(" |\n");
+  private String line(
+      String title, Function<Contender, String> figure, Function<Ratio, String> ratio) {
+    return Stream.concat(contenders.stream().map(figure), ratios.stream().map(ratio))
+        .collect(Collectors.joining(" | ", "| " + title + " | ", " |\n"));
   }
 }

@@ -27,9 +27,7 @@ record Workload(
 
   static final int CALLER_COUNT = 30;
 
-  static final Workload STEADY_100 = steady(100, SMALL);
   static final Workload STEADY_1000 = steady(1000, SMALL);
-  static final Workload STEADY_3000 = steady(3000, SMALL);
   static final Workload STEADY_LARGE = steady(500, LARGE);
   static final Workload CALLERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 24, 0, false);
   static final Workload OUTSTANDING_512 = publisher(512, SMALL);
@@ -40,6 +38,8 @@ record Workload(
   static final Workload RANDOM_KEYS = new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1, 0, true);
   static final Workload MANY_SUBJECTS =
       new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
+  static final Workload SUSTAINED =
+      new Workload(Mode.PUBLISHER, 4096, 0, 1 << 10, 100_000, 0, false);
 
   enum Mode {
     /** One thread uses {@link Servers#publisher}. */
@@ -48,6 +48,10 @@ record Workload(
     CALLERS,
     /** One thread uses {@link Servers#pinnedPublisher} for each server in turn. */
     ALL_SERVERS
+  }
+
+  Workload atRate(int rate) {
+    return new Workload(mode, outstanding, rate, bodyBytes, subjects, subscribers, hasRandomKeys);
   }
 
   private static Workload steady(int perSecond, int bodyBytes) {

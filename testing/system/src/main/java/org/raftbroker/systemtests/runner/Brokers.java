@@ -12,7 +12,6 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.Replica;
-import org.raftbroker.systemtests.Command;
 import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.PoweredCluster;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -40,7 +39,8 @@ final class Brokers {
     this.testbed = testbed;
     this.settings = settings;
     this.runsPreviousRelease = testbed.plan.operations.contains(Operation.UPGRADE);
-    Path launcher = runsPreviousRelease ? previousRelease() : ServerProgram.launcher();
+    Path launcher =
+        runsPreviousRelease ? ServerProgram.previousRelease() : testbed.plan.launcher.get();
     IntFunction<String> yaml = runsPreviousRelease ? settings::ofPreviousRelease : settings::of;
     ClusterSpec spec = new ClusterSpec(INITIAL_NODES, testbed.plan.shards, "");
     Function<UnaryOperator<NodePlace>, LocalCluster> starter =
@@ -54,11 +54,6 @@ final class Brokers {
       power = null;
       cluster = testbed.own(starter.apply(this::onOrdinaryDisk));
     }
-  }
-
-  private static Path previousRelease() {
-    String script = ServerProgram.repository().resolve("testing/previous-release").toString();
-    return Path.of(Command.run(List.of(script)).strip(), "bin", "broker-server");
   }
 
   private UnaryOperator<NodePlace> partitionable(UnaryOperator<NodePlace> onDisk) {
@@ -139,7 +134,7 @@ final class Brokers {
 
   /** Returns all nodes to the previous release with a rolling restart. */
   void rollBack() {
-    restartAll(previousRelease(), settings::ofPreviousRelease);
+    restartAll(ServerProgram.previousRelease(), settings::ofPreviousRelease);
     runsPreviousRelease = true;
   }
 

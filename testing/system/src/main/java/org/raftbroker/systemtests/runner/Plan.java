@@ -8,8 +8,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.PositiveNumber;
+import org.raftbroker.systemtests.cluster.ServerProgram;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
@@ -117,6 +119,9 @@ final class Plan {
 
   /** Prepended to the command line of brokers that have ordinary disks. */
   List<String> commandPrefix = List.of();
+
+  /** Locates the build that the initial nodes run, unless the plan includes an upgrade. */
+  Supplier<Path> launcher = ServerProgram::launcher;
 
   @Option(
       names = "--settings",

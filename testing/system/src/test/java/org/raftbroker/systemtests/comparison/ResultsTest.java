@@ -32,18 +32,18 @@ class ResultsTest {
   @Test
   void ratioIsBelowOneWhenRaftBrokerIsWorse() {
     assertThat(TWO_SYSTEMS.ratio(Row.OUTSTANDING_4096)).hasValue(0.5);
-    assertThat(TWO_SYSTEMS.ratio(Row.P50_AT_100)).hasValue(2);
+    assertThat(TWO_SYSTEMS.ratio(Row.P50_AT_1000)).hasValue(2);
   }
 
   @Test
   void tableHasOneColumnPerSystemAndListsMissingSystems() {
     assertThat(Table.markdown(TWO_SYSTEMS))
         .contains("|  | RaftBroker 1.0 | NATS JetStream 1.0 | RaftBroker : NATS with fsync |\n")
-        .contains("| 4,096 in flight | 20/s | 40/s | 0.50 |\n")
-        .contains("| 100/s, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
+        .contains("| 4,096 in flight | 20/s (10–90) | 40/s | 0.50 |\n")
+        .contains("| 1,000/s, p50 | 20.0 ms (10.0–90.0) | 40.0 ms | 2.00 |\n")
         .contains("| rounds | 3 | 1 |  |\n")
         .contains(
-            "Not measured: NATS JetStream with default settings; Kafka with default settings;");
+            "Not measured: NATS JetStream with default settings; Kafka with default settings.");
   }
 
   @Test
@@ -69,7 +69,17 @@ class ResultsTest {
 
   private static Turn inCloud(Row row, double figure) {
     return new Turn(
-        Contender.NATS, Profile.CLOUD, "1.0", "2026-12-18", 2, 24, 2.25, 10, Map.of(row, figure));
+        Contender.NATS,
+        Profile.CLOUD,
+        "1.0",
+        "2026-12-18",
+        2,
+        24,
+        2.25,
+        10,
+        Map.of(row, figure),
+        0.2,
+        null);
   }
 
   @Test
@@ -94,7 +104,7 @@ class ResultsTest {
     String chart = Chart.svg(TWO_SYSTEMS);
 
     assertThat(chart)
-        .contains("<rect class=\"worse\" x=\"450.0\" y=\"430\" width=\"170.0\"")
+        .contains("<rect class=\"worse\" x=\"450.0\" y=\"310\" width=\"170.0\"")
         .contains("<rect class=\"better\" x=\"620.0\" y=\"70\" width=\"170.0\"");
   }
 
@@ -109,17 +119,32 @@ class ResultsTest {
   }
 
   @Test
-  void latencyChartPlotsSlowestSystemHighest() {
-    assertThat(LatencyChart.svg(TWO_SYSTEMS))
-        .contains(">40 ms<", "points=\"80,50 176,50 390,50\"", "points=\"80,160 176,160 390,160\"");
+  void plotsThroughputAgainstStoredBytes() {
+    assertThat(SustainedChart.svg(TWO_SYSTEMS).orElseThrow())
+        .contains(">5,000/s<", ">1.0 GB<", "points=\"440,102 790,180\"");
+    assertThat(SustainedChart.svg(new Results(List.of(inCloud(Row.CALLERS, 2))))).isEmpty();
+  }
+
+  @Test
+  void marksFiguresThatWereMeasuredDuringCompilation() {
+    assertThat(Table.markdown(new Results(List.of(inCloud(Row.CALLERS, 2))))).contains("| 2/s † |");
+  }
+
+  @Test
+  void comparesWithThePreviousRelease() {
+    Results results =
+        new Results(List.of(turn(Contender.RAFTBROKER, 30), turn(Contender.PREVIOUS, 20)));
+
+    assertThat(Table.markdown(results))
+        .contains(": previous release |\n", "| 4,096 in flight | 30/s | 20/s | 1.50 |\n");
   }
 
   @Test
   void omitsRatioAndChartWithoutNatsBaseline() {
     Results alone = new Results(List.of(turn(Contender.RAFTBROKER, 1)));
 
-    assertThat(alone.ratio(Row.P50_AT_100)).isEmpty();
-    assertThat(Table.markdown(alone)).contains("| 4,096 in flight | 1/s |  |\n");
+    assertThat(alone.ratio(Row.P50_AT_1000)).isEmpty();
+    assertThat(Table.markdown(alone)).contains("| 4,096 in flight | 1/s |\n");
     assertThatThrownBy(() -> Chart.svg(alone)).hasMessage("RaftBroker or NATS was not measured");
   }
 
@@ -136,6 +161,8 @@ class ResultsTest {
   private static Turn turn(Contender contender, double figure) {
     Map<Row, Double> figures = new EnumMap<>(Row.class);
     Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));
-    return new Turn(contender, Profile.LOCAL, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures);
+    var curve = List.of(new Turn.Point(500, 4000), new Turn.Point(1000, 2500));
+    return new Turn(
+        contender, Profile.LOCAL, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures, 0.01, curve);
   }
 }
