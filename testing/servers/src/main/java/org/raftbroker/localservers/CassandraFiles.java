@@ -95,6 +95,8 @@ final class CassandraFiles {
     all.add("-Dcassandra.config=" + yaml.toUri());
     all.add("-Dcassandra.storagedir=" + settings.directory().resolve("data"));
     all.add("-Dlogback.configurationFile=" + logback);
+    // A killed JVM does not delete the native libraries that it extracted.
+    all.add("-Djava.io.tmpdir=" + settings.directory());
     if (ring.size() > 1) {
       // Halve the startup CPU time, because several nodes share the machine.
       all.add("-XX:TieredStopAtLevel=1");
