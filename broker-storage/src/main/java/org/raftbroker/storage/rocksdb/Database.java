@@ -156,17 +156,13 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
-  /** Returns the value of each key, or null if it has none. */
-  List<byte @Nullable []> getAll(ColumnFamilyHandle family, List<byte[]> keys) {
-    List<byte @Nullable []> values =
-        whileOpen("read", () -> db.multiGetAsList(Collections.nCopies(keys.size(), family), keys));
-    // RocksJava's batched lookup also returns null for an error, which a single lookup reports.
-    for (int i = 0; i < keys.size(); i++) {
-      if (values.get(i) == null) {
-        values.set(i, get(family, keys.get(i)));
-      }
-    }
-    return values;
+  /**
+   * Returns the value of each key, or null. RocksJava also returns null for a lookup that has
+   * failed, so only {@link #get} can prove that a row does not exist.
+   */
+  List<byte @Nullable []> tryGetAll(ColumnFamilyHandle family, List<byte[]> keys) {
+    return whileOpen(
+        "read", () -> db.multiGetAsList(Collections.nCopies(keys.size(), family), keys));
   }
 
   /**

@@ -25,7 +25,13 @@ import org.rocksdb.WriteBatch;
  */
 record MessageLog(Database db) {
   /** Smaller frames stay inline, because a second row would cost more than rewriting them. */
-  static final int MIN_FRAME_BYTES = 256;
+  private static final int MIN_FRAME_BYTES = 256;
+
+  /**
+   * An entry with this many messages of a single subject stays inline. Such rows arrive in key
+   * order anyway, and are cheapest to read with one scan.
+   */
+  private static final int MIN_RUN_MESSAGES = 16;
 
   /** A position consists of a log index, and this many bits for the offset within the entry. */
   private static final int OFFSET_BITS = 16;
@@ -35,7 +41,9 @@ record MessageLog(Database db) {
     StoredMessage message = changes.messages().get(offset);
     byte[] value = message.frame();
     long position = position(changes.logIndex(), offset);
+    boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
     if (changes.level() >= FeatureLevel.RECOVERY
+        && !isRun
         && value.length >= MIN_FRAME_BYTES
         && position != FramePointer.INLINE) {
       batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
@@ -65,9 +73,7 @@ record MessageLog(Database db) {
   byte @Nullable [] frame(long number, long id) {
     byte[] key = Rows.messageKey(number, id);
     byte[] value = db.get(db.messages, key);
-    return value == null || FramePointer.isInline(value)
-        ? value
-        : checked(key, db.get(db.frames(), frameKey(new Row(key, value))));
+    return value == null || FramePointer.isInline(value) ? value : follow(new Row(key, value));
   }
 
   /**
@@ -97,8 +103,8 @@ record MessageLog(Database db) {
     var frames = frames(keys).iterator();
     List<StoredMessage> messages = new ArrayList<>(rows.size());
     for (Row row : rows) {
-      byte[] frame =
-          FramePointer.isInline(row.value()) ? row.value() : checked(row.key(), frames.next());
+      byte[] frame = FramePointer.isInline(row.value()) ? row.value() : frames.next();
+      frame = frame == null ? follow(row) : frame;
       if (frame == null) {
         return null;
       }
@@ -118,10 +124,7 @@ record MessageLog(Database db) {
     List<JournalPage.Range> retained = new ArrayList<>();
     List<byte[]> keys = new ArrayList<>();
     for (JournalPage.Range range : ranges) {
-      SubjectState state =
-          db.hasFrames() && range.bytes() >= range.count() * MIN_FRAME_BYTES
-              ? states.apply(range.subject())
-              : null;
+      SubjectState state = isLikelyInLog(range) ? states.apply(range.subject()) : null;
       if (state != null
           && range.fromId() >= state.firstId()
           && range.fromId() > state.evictedId()) {
@@ -149,17 +152,26 @@ record MessageLog(Database db) {
     return found;
   }
 
-  /** Returns the frame for each key, or null. It may belong to a removed message. */
-  private List<byte @Nullable []> frames(List<byte[]> keys) {
-    return keys.isEmpty() ? List.of() : db.getAll(db.frames(), keys);
+  private boolean isLikelyInLog(JournalPage.Range range) {
+    return db.hasFrames()
+        && range.count() < MIN_RUN_MESSAGES
+        && range.bytes() >= range.count() * MIN_FRAME_BYTES;
   }
 
-  /** A frame may be missing only if its message row has just been deleted. */
-  private byte @Nullable [] checked(byte[] messageKey, byte @Nullable [] frame) {
-    if (frame == null && db.get(db.messages, messageKey) != null) {
+  private List<byte @Nullable []> frames(List<byte[]> keys) {
+    return keys.isEmpty() ? List.of() : db.tryGetAll(db.frames(), keys);
+  }
+
+  /**
+   * Reads the frame that a row points to. It may be missing only if its message row has just been
+   * deleted.
+   */
+  private byte @Nullable [] follow(Row row) {
+    byte[] frame = db.get(db.frames(), frameKey(row));
+    if (frame == null && db.get(db.messages, row.key()) != null) {
       throw db.damage(
           "has no frame for message %s of subject %s"
-              .formatted(Rows.number(messageKey, 1), Rows.number(messageKey, 0)));
+              .formatted(Rows.number(row.key(), 1), Rows.number(row.key(), 0)));
     }
     return frame;
   }

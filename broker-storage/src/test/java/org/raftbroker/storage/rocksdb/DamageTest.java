@@ -36,7 +36,7 @@ final class DamageTest {
     Random bodies = new Random(1);
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore open = stores.open(store)) {
-      EntryWriter next = entry(open, 1_000);
+      EntryWriter next = entry(open, 1_000).append(new Subject("other"), new byte[1]);
       for (int i = 0; i < MESSAGES; i++) {
         byte[] body = new byte[500];
         bodies.nextBytes(body);

@@ -68,6 +68,17 @@ final class MessageLogTest {
   }
 
   @Test
+  void keepsABatchOfOneSubjectInline() {
+    EntryWriter next = entry(store, 1);
+    for (int i = 0; i < 16; i++) {
+      next.append(ORDERS, body(1000));
+    }
+    next.write();
+
+    assertThat(frames()).isZero();
+  }
+
+  @Test
   void reclaimsSpaceAroundLongLivedMessagesWhileTheyAreRead() {
     publish(12, i -> i % 100 == 0);
     expire();
