@@ -18,7 +18,10 @@ public final class FeatureLevel {
   /** The level of release 1.2, which bounds the work per log entry and isolates tenants. */
   public static final int ISOLATION = 3;
 
-  /** The level of release 1.3, which adds consistent recovery points and readable archive rows. */
+  /**
+   * The level of release 1.3, which adds consistent recovery points, readable archive rows and the
+   * message log.
+   */
   public static final int RECOVERY = 4;
 
   private FeatureLevel() {}

@@ -1,5 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -60,7 +62,7 @@ final class Database implements AutoCloseable {
   /** Returned by {@link #getInMemory} if a disk read is required. */
   static final byte[] NOT_IN_MEMORY = {};
 
-  /** The file in which {@link #deleteFrames} collects tombstones. Each call overwrites it. */
+  /** The file in which {@link #deleteFrames} collects tombstones. */
   private static final String TOMBSTONES_FILE = "tombstones.tmp";
 
   private static final int FRAMES = 2;
@@ -379,14 +381,15 @@ final class Database implements AutoCloseable {
   }
 
   /**
-   * Deletes frames whose message rows have been deleted, and rewrites their files. The tombstones
-   * bypass the write buffer, whose next file would otherwise overlap all files since these frames.
+   * Deletes frames whose message rows have been deleted, and merges the files of the range. The
+   * tombstones bypass the write buffer, whose next file would otherwise overlap all files since
+   * these frames.
    *
-   * @param isGarbage selects the keys to delete, of which there must be at least one
+   * @param from the start of the range; neither it nor {@code end} may be a frame's key
    * @return the size of the new files
    */
   long deleteFrames(byte[] from, byte[] end, Predicate<byte[]> isGarbage) {
-    String file = directory.resolve(TOMBSTONES_FILE).toString();
+    String file = newTombstonesFile();
     compact(frames(), from, end); // moves new files down, so that the tombstones bypass level 0
     whileOpen(
         "clean",
@@ -396,6 +399,8 @@ final class Database implements AutoCloseable {
               SstFileWriter writer = new SstFileWriter(env, options);
               IngestExternalFileOptions ingestion = new IngestExternalFileOptions()) {
             writer.open(file);
+            writer.delete(from); // so that the tombstones overlap every file of the range
+
             iterate(
                 frames(),
                 from,
@@ -408,6 +413,7 @@ final class Database implements AutoCloseable {
                   }
                   return true;
                 });
+            writer.delete(end);
             writer.finish();
             flush(); // otherwise, a crash could restore the message rows without their frames
             db.ingestExternalFile(frames(), List.of(file), ingestion.setMoveFiles(true));
@@ -416,6 +422,22 @@ final class Database implements AutoCloseable {
         });
     compact(frames(), from, end);
     return bytes(frames(), from, end);
+  }
+
+  private String newTombstonesFile() {
+    Path file = directory.resolve(TOMBSTONES_FILE);
+    try {
+      Files.deleteIfExists(file); // after a crash, it may be a hard link to an ingested file
+    } catch (IOException e) {
+      throw new StoreException("cannot delete " + file + ": " + e.getMessage(), e);
+    }
+    return file.toString();
+  }
+
+  /** Returns the number of frame files that have reached the last level. */
+  int frameFiles() {
+    return whileOpen(
+        "measure", () -> Integer.parseInt(db.getProperty(frames(), "rocksdb.num-files-at-level2")));
   }
 
   /** Pauses or resumes automatic compaction of the message column family. */

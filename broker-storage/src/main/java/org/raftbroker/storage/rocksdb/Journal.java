@@ -21,8 +21,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored
- * by subject, so the journal is needed to find new messages without scanning every subject.
+ * The IDs of a shard's newest messages in publish order, one row per log entry. It finds new
+ * messages without scanning every subject, or the bodies in the {@link MessageLog}.
  *
  * <p>The journal has two halves; when the newer half is full, the older half is dropped. Replicas
  * may differ in how much history they retain. Only the apply thread writes; any thread may read.

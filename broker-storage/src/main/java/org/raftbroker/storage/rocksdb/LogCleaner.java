@@ -1,7 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
+import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Random;
 import org.rocksdb.SstFileMetaData;
@@ -19,6 +19,9 @@ final class LogCleaner {
   /** Limits the duration of one call, because a node's stores share the thread. */
   private static final int SEGMENTS_PER_CALL = 32;
 
+  /** A segment with this many files is merged, because every flush adds a file, however small. */
+  private static final int MAX_FILES = 16;
+
   private static final int SAMPLES = 16;
 
   /** A sample spans several frames, because live and removed messages may alternate. */
@@ -34,9 +37,11 @@ final class LogCleaner {
   // The positions that the current pass has yet to visit.
   private long from;
   private long end;
+  // The lowest file count since a search last found nothing to merge.
+  private int mergedFiles;
 
   /** The positions of consecutive files; {@code end} is exclusive. */
-  private record Segment(long from, long end) {}
+  private record Segment(long from, long end, int files) {}
 
   LogCleaner(Database db) {
     this.db = db;
@@ -48,43 +53,78 @@ final class LogCleaner {
     maxCost = maxCost == 0 ? 0 : Math.max(maxCost, cost);
   }
 
-  /** Continues the pass until about {@code roomBytes} are written. Returns whether it freed any. */
+  /** Rewrites files until about {@code roomBytes} are written. Returns whether it rewrote any. */
   boolean clean(long roomBytes) {
-    if (!db.hasFrames() || maxCost + nextMaxCost == 0) {
+    return db.hasFrames() && (mergeSmallFiles(roomBytes) || continuePass(roomBytes));
+  }
+
+  private boolean mergeSmallFiles(long roomBytes) {
+    int files = db.frameFiles();
+    mergedFiles = Math.min(mergedFiles, files);
+    if (files < mergedFiles + MAX_FILES) {
       return false;
     }
-    List<SstFileMetaData> files =
-        db.files(db.frames()).sorted(Comparator.comparingLong(LogCleaner::endOf)).toList();
+    for (Segment segment : segments(0, roomBytes)) {
+      if (segment.files >= MAX_FILES) {
+        rewrite(segment);
+        return true;
+      }
+    }
+    mergedFiles = files;
+    return false;
+  }
+
+  private boolean continuePass(long roomBytes) {
     if (maxCost == 0) {
       maxCost = nextMaxCost;
       nextMaxCost = 0;
       from = 0;
-      end = files.isEmpty() ? 0 : endOf(files.get(files.size() - 1));
+      end = Long.MAX_VALUE;
     }
-    Iterator<SstFileMetaData> ahead = files.stream().filter(file -> endOf(file) > from).iterator();
+    List<Segment> ahead = maxCost == 0 ? List.of() : segments(from, roomBytes);
+    end = ahead.isEmpty() ? from : Math.min(end, ahead.get(ahead.size() - 1).end);
     boolean hasFreed = false;
     long left = roomBytes;
-    for (int i = 0; i < SEGMENTS_PER_CALL && left > 0 && ahead.hasNext(); i++) {
-      Segment segment = nextSegment(ahead, Math.min(SEGMENT_BYTES, roomBytes / 2));
+    for (int i = 0; i < SEGMENTS_PER_CALL && left > 0 && from < end; i++) {
+      Segment segment = ahead.get(i);
       if (garbageShare(segment) * (maxCost + 1) >= 1) {
-        left -= db.deleteFrames(key(segment.from), key(segment.end), this::isGarbage);
+        left -= rewrite(segment);
         hasFreed = true;
       }
       from = segment.end;
     }
-    if (from >= end || !ahead.hasNext()) {
+    if (from >= end) {
       maxCost = 0;
     }
     return hasFreed;
   }
 
-  private static Segment nextSegment(Iterator<SstFileMetaData> files, long minBytes) {
-    SstFileMetaData first = files.next();
-    SstFileMetaData last = first;
-    for (long bytes = first.size(); bytes < minBytes && files.hasNext(); bytes += last.size()) {
-      last = files.next();
+  private long rewrite(Segment segment) {
+    return db.deleteFrames(key(segment.from), key(segment.end), this::isGarbage);
+  }
+
+  /** Divides the files from a position on into segments, each of which has at least one file. */
+  private List<Segment> segments(long position, long roomBytes) {
+    List<SstFileMetaData> files =
+        db.files(db.frames())
+            .filter(file -> endOf(file) > position)
+            .sorted(Comparator.comparingLong(LogCleaner::endOf))
+            .toList();
+    long maxBytes = Math.min(SEGMENT_BYTES, roomBytes);
+    List<Segment> segments = new ArrayList<>();
+    int next;
+    for (int first = 0; first < files.size(); first = next) {
+      long bytes = files.get(first).size();
+      for (next = first + 1;
+          next < files.size() && bytes + files.get(next).size() <= maxBytes;
+          next++) {
+        bytes += files.get(next).size();
+      }
+      segments.add(
+          new Segment(
+              position(files.get(first).smallestKey()), endOf(files.get(next - 1)), next - first));
     }
-    return new Segment(position(first.smallestKey()), endOf(last));
+    return segments;
   }
 
   /** Estimates the share of a segment's disk space that removed messages occupy. */

@@ -132,6 +132,19 @@ final class MessageLogTest {
   }
 
   @Test
+  void mergesTheFilesOfFrequentFlushes() {
+    for (int i = 0; i < 60; i++) {
+      entry(store, 1).append(ORDERS, body(300)).write();
+      // Flushes, and waits until the file has moved down.
+      store.db.compact(store.db.frames(), Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME));
+      store.compact(false, 4 * MIB);
+    }
+
+    assertThat(files()).hasSizeLessThan(30);
+    assertThat(frames()).isEqualTo(60);
+  }
+
+  @Test
   void crashAfterCleaningLeavesNoRowWithoutItsFrame() throws IOException {
     publish(1, i -> i == 0);
     expire(); // only in the write buffer
