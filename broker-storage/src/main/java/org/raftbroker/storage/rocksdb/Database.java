@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
@@ -69,8 +70,9 @@ final class Database implements AutoCloseable {
 
   private final RocksDB db;
   private final ColumnFamilyOptions frameOptions;
-  // Held to add a column family, and to flush, so that no flush omits a column family.
-  private final Object familyLock = new Object();
+  // Held for writing to add a column family, so that no flush in progress can omit it.
+  private final ReentrantReadWriteLock familyLock = new ReentrantReadWriteLock();
+  private volatile @Nullable MutableColumnFamilyOptions bufferSizes;
   private final List<ColumnFamilyHandle> families;
   final ColumnFamilyHandle rows;
   final ColumnFamilyHandle messages;
@@ -113,18 +115,18 @@ final class Database implements AutoCloseable {
    */
   ColumnFamilyHandle frames() {
     if (!hasFrames()) {
-      whileOpen(
-          "extend",
-          () -> {
-            synchronized (familyLock) {
-              return hasFrames()
-                  || families.add(
-                      db.createColumnFamily(
-                          new ColumnFamilyDescriptor(Rows.FRAMES_FAMILY, frameOptions)));
-            }
-          });
+      whileOpen("extend", familyLock.writeLock(), () -> hasFrames() || addFrames());
     }
     return families.get(FRAMES);
+  }
+
+  private boolean addFrames() throws RocksDBException {
+    families.add(
+        db.createColumnFamily(new ColumnFamilyDescriptor(Rows.FRAMES_FAMILY, frameOptions)));
+    if (bufferSizes != null) {
+      db.setOptions(frames(), bufferSizes);
+    }
+    return true;
   }
 
   interface Action<T> {
@@ -148,6 +150,19 @@ final class Database implements AutoCloseable {
     } finally {
       open.readLock().unlock();
     }
+  }
+
+  private <T> T whileOpen(String verb, Lock lock, Action<T> action) {
+    return whileOpen(
+        verb,
+        () -> {
+          lock.lock();
+          try {
+            return action.run();
+          } finally {
+            lock.unlock();
+          }
+        });
   }
 
   byte @Nullable [] get(byte[] key) {
@@ -333,6 +348,7 @@ final class Database implements AutoCloseable {
   void checkpoint(Path target) {
     whileOpen(
         "copy",
+        familyLock.readLock(),
         () -> {
           try (Checkpoint checkpoint = Checkpoint.create(db)) {
             checkpoint.createCheckpoint(target.toString());
@@ -351,11 +367,10 @@ final class Database implements AutoCloseable {
   void flush() {
     whileOpen(
         "flush",
+        familyLock.readLock(),
         () -> {
           try (FlushOptions options = new FlushOptions().setWaitForFlush(true)) {
-            synchronized (familyLock) {
-              db.flush(options, families);
-            }
+            db.flush(options, families);
             return true;
           }
         });
@@ -370,6 +385,7 @@ final class Database implements AutoCloseable {
     Set<String> before = files(family).map(SstFileMetaData::fileName).collect(Collectors.toSet());
     whileOpen(
         "compact",
+        familyLock.readLock(),
         () -> {
           db.compactRange(family, from, end, compactOptions);
           return true;
@@ -454,16 +470,16 @@ final class Database implements AutoCloseable {
 
   /** Changes the size of future write buffers and of their arena blocks. */
   void resizeBuffers(long bufferBytes, long blockBytes) {
+    bufferSizes =
+        MutableColumnFamilyOptions.builder()
+            .setWriteBufferSize(bufferBytes)
+            .setArenaBlockSize(blockBytes)
+            .build();
     whileOpen(
         "configure",
         () -> {
           for (ColumnFamilyHandle family : families) {
-            db.setOptions(
-                family,
-                MutableColumnFamilyOptions.builder()
-                    .setWriteBufferSize(bufferBytes)
-                    .setArenaBlockSize(blockBytes)
-                    .build());
+            db.setOptions(family, bufferSizes);
           }
           return true;
         });

@@ -82,7 +82,7 @@ final class GarbageTracker {
       lastNumber = in.getLong();
       shrunkBytes = in.getLong();
       newBytes = messageBytes + rowBytes;
-      cleaner.request(MAX_REWRITTEN_IF_STEADY); // a restart may have interrupted a pass
+      cleaner.request(MAX_REWRITTEN); // a restart may have interrupted a pass
     }
   }
 
@@ -138,11 +138,10 @@ final class GarbageTracker {
             .array());
   }
 
-  /** Implements {@link RocksShardStore#compact}. */
-  boolean compact(boolean urgent, long roomBytes) {
-    if (takeUncleaned(
-        Math.max(
-            Math.min(roomBytes, 2 * LogCleaner.SEGMENT_BYTES), db.bytes() / CLEANING_FRACTION))) {
+  /** Implements {@link RocksShardStore#compact}, for one of {@code shares} stores on a disk. */
+  boolean compact(boolean urgent, long roomBytes, int shares) {
+    long toleratedBytes = Math.min(roomBytes, 2 * LogCleaner.SEGMENT_BYTES) / shares;
+    if (takeUncleaned(Math.max(toleratedBytes, db.bytes() / CLEANING_FRACTION))) {
       cleaner.request(MAX_REWRITTEN_IF_STEADY);
     }
     boolean hasCompacted = compactRows(urgent, roomBytes / 2 + 1);

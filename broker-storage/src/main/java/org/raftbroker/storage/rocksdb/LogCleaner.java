@@ -3,7 +3,10 @@ package org.raftbroker.storage.rocksdb;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Random;
+import java.util.TreeSet;
 import org.rocksdb.SstFileMetaData;
 
 /**
@@ -22,26 +25,41 @@ final class LogCleaner {
   /** A segment with this many files is merged, because every flush adds a file, however small. */
   private static final int MAX_FILES = 16;
 
-  private static final int SAMPLES = 16;
+  private static final int MIN_SAMPLES = 16;
 
-  /** A sample spans several frames, because live and removed messages may alternate. */
-  private static final int SAMPLE_BYTES = 8 << 10;
+  /** A pass above this cost takes many samples, so cheaper passes interrupt it. */
+  private static final long MAX_QUICK_COST = 16;
 
   private final Database db;
   private final Random random = new Random(0);
 
-  // For the current and the next pass, how many bytes may be rewritten per freed byte; 0 if there
-  // is no such pass.
+  // The costs of the requested passes, and of the current pass or 0.
+  private final NavigableSet<Long> requested = new TreeSet<>();
   private long maxCost;
-  private long nextMaxCost;
   // The positions that the current pass has yet to visit.
   private long from;
   private long end;
   // The lowest file count since a search last found nothing to merge.
   private int mergedFiles;
 
-  /** The positions of consecutive files; {@code end} is exclusive. */
-  private record Segment(long from, long end, int files) {}
+  /** Consecutive files. */
+  private record Segment(List<SstFileMetaData> files) {
+    long from() {
+      return position(files.get(0).smallestKey());
+    }
+
+    long end() {
+      return endOf(files.get(files.size() - 1));
+    }
+
+    /** Omits the leading files that outweigh the rest, so that merges rarely repeat a file. */
+    Segment tail() {
+      long rest = files.stream().skip(1).mapToLong(SstFileMetaData::size).sum();
+      return rest > 0 && files.get(0).size() > rest
+          ? new Segment(files.subList(1, files.size())).tail()
+          : this;
+    }
+  }
 
   LogCleaner(Database db) {
     this.db = db;
@@ -49,8 +67,12 @@ final class LogCleaner {
 
   /** Requests a pass that rewrites at most {@code cost} bytes for each byte that it frees. */
   void request(long cost) {
-    nextMaxCost = Math.max(nextMaxCost, cost);
-    maxCost = maxCost == 0 ? 0 : Math.max(maxCost, cost);
+    requested.add(cost);
+    requested.add(Math.min(cost, MAX_QUICK_COST));
+    if (maxCost > MAX_QUICK_COST) {
+      requested.add(maxCost);
+      maxCost = 0;
+    }
   }
 
   /** Rewrites files until about {@code roomBytes} are written. Returns whether it rewrote any. */
@@ -65,8 +87,9 @@ final class LogCleaner {
       return false;
     }
     for (Segment segment : segments(0, roomBytes)) {
-      if (segment.files >= MAX_FILES) {
-        rewrite(segment);
+      Segment small = segment.tail();
+      if (small.files.size() >= MAX_FILES) {
+        rewrite(small);
         return true;
       }
     }
@@ -76,22 +99,21 @@ final class LogCleaner {
 
   private boolean continuePass(long roomBytes) {
     if (maxCost == 0) {
-      maxCost = nextMaxCost;
-      nextMaxCost = 0;
+      maxCost = Objects.requireNonNullElse(requested.pollFirst(), 0L);
       from = 0;
       end = Long.MAX_VALUE;
     }
     List<Segment> ahead = maxCost == 0 ? List.of() : segments(from, roomBytes);
-    end = ahead.isEmpty() ? from : Math.min(end, ahead.get(ahead.size() - 1).end);
+    end = ahead.isEmpty() ? from : Math.min(end, ahead.get(ahead.size() - 1).end());
     boolean hasFreed = false;
     long left = roomBytes;
     for (int i = 0; i < SEGMENTS_PER_CALL && left > 0 && from < end; i++) {
       Segment segment = ahead.get(i);
-      if (garbageShare(segment) * (maxCost + 1) >= 1) {
+      if (isWorthRewriting(segment)) {
         left -= rewrite(segment);
         hasFreed = true;
       }
-      from = segment.end;
+      from = segment.end();
     }
     if (from >= end) {
       maxCost = 0;
@@ -100,7 +122,7 @@ final class LogCleaner {
   }
 
   private long rewrite(Segment segment) {
-    return db.deleteFrames(key(segment.from), key(segment.end), this::isGarbage);
+    return db.deleteFrames(key(segment.from()), key(segment.end()), this::isGarbage);
   }
 
   /** Divides the files from a position on into segments, each of which has at least one file. */
@@ -120,28 +142,39 @@ final class LogCleaner {
           next++) {
         bytes += files.get(next).size();
       }
-      segments.add(
-          new Segment(
-              position(files.get(first).smallestKey()), endOf(files.get(next - 1)), next - first));
+      segments.add(new Segment(files.subList(first, next)));
     }
     return segments;
   }
 
-  /** Estimates the share of a segment's disk space that removed messages occupy. */
-  private double garbageShare(Segment segment) {
-    long bytes = bytesBefore(segment, segment.end);
+  /** Confirms a low estimate, because repeated passes would each have a few lucky samples. */
+  private boolean isWorthRewriting(Segment segment) {
+    double minShare = 1.0 / (maxCost + 1);
+    double estimate = estimate(segment);
+    return estimate > 0.5
+        || (estimate >= minShare / 2 && measure(segment.from(), segment.end()) >= minShare);
+  }
+
+  /** Estimates the share of a segment's disk space that is garbage, from random blocks. */
+  private double estimate(Segment segment) {
+    long bytes = bytesBefore(segment, segment.end());
+    long samples = Math.max(MIN_SAMPLES, 2 * maxCost);
     double sum = 0;
-    for (int i = 0; i < SAMPLES; i++) {
-      long offset = (long) (bytes * (i + random.nextDouble()) / SAMPLES);
-      sum += sample(positionAt(segment, offset), segment.end);
+    for (int i = 0; i < samples; i++) {
+      long last = positionAt(segment, (long) (bytes * (i + random.nextDouble()) / samples));
+      long blockOffset = bytesBefore(segment, last);
+      sum +=
+          measure(
+              blockOffset == 0 ? segment.from() : positionAt(segment, blockOffset - 1) + 1,
+              last + 1);
     }
-    return sum / SAMPLES;
+    return sum / samples;
   }
 
   /** Returns the position of the last frame in the block at a byte offset. Reads only indexes. */
   private long positionAt(Segment segment, long offset) {
-    long low = segment.from;
-    long high = segment.end;
+    long low = segment.from();
+    long high = segment.end();
     while (high - low > 1) {
       long middle = (low + high) >>> 1;
       if (bytesBefore(segment, middle) <= offset) {
@@ -154,10 +187,11 @@ final class LogCleaner {
   }
 
   private long bytesBefore(Segment segment, long position) {
-    return db.bytes(db.frames(), key(segment.from), key(position));
+    return db.bytes(db.frames(), key(segment.from()), key(position));
   }
 
-  private double sample(long from, long end) {
+  /** Returns the exact share of garbage among the frames in a range of positions. */
+  private double measure(long from, long end) {
     long[] bytes = {0};
     long[] garbage = {0};
     db.scan(
@@ -167,7 +201,7 @@ final class LogCleaner {
         row -> {
           bytes[0] += row.value().length;
           garbage[0] += isGarbage(row.key()) ? row.value().length : 0;
-          return bytes[0] < SAMPLE_BYTES;
+          return true;
         });
     return (double) garbage[0] / Math.max(1, bytes[0]);
   }

@@ -96,7 +96,7 @@ public final class RocksShardStore implements AutoCloseable {
   volatile VersionedMap clusterMap;
   volatile Retention retention;
   volatile SplitState split;
-  private StoreBudget budget;
+  private volatile StoreBudget budget;
   private volatile long subjectCount;
   private boolean failed;
 
@@ -613,7 +613,7 @@ public final class RocksShardStore implements AutoCloseable {
    * @return whether there was anything to compact
    */
   public boolean compact(boolean urgent, long roomBytes) {
-    return garbage.compact(urgent, roomBytes);
+    return garbage.compact(urgent, roomBytes, budget.shares());
   }
 
   /** Flushes the write buffers unless they are nearly empty, so that a checkpoint is quick. */

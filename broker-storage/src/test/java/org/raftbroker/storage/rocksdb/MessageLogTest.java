@@ -20,6 +20,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.SstFileMetaData;
 
 final class MessageLogTest {
@@ -121,6 +122,51 @@ final class MessageLogTest {
     assertThat(frames()).isEqualTo(2994);
   }
 
+  /** Regression test: samples saw only the last frame of each block. */
+  @Test
+  void findsRemovedMessagesThatShareBlocksWithLargerOnes() {
+    for (int i = 0; i < 800; i++) {
+      entry(store, now).append(ORDERS, body(6000), now + 1).append(ORDERS, body(9000)).write();
+    }
+    expire();
+
+    settle();
+
+    assertThat(frames()).isEqualTo(800);
+  }
+
+  @Test
+  void reclaimsSparseGarbageOnlyOnAFullDisk() {
+    for (int i = 1; i <= 500; i++) {
+      entry(store, now).append(ORDERS, body(16_000), i % 50 == 0 ? now + 1 : 0).write();
+      if (i % 50 == 0) {
+        store.db.flush();
+      }
+    }
+    expire();
+    LogCleaner cleaner = new LogCleaner(store.db);
+    for (int pass = 0; pass < 5; pass++) {
+      cleaner.request(16);
+      assertThat(cleaner.clean(MIB)).isFalse();
+    }
+
+    for (int second = 0; second < 20; second++) {
+      store.compact(true, 2 * MIB);
+    }
+
+    assertThat(frames()).isEqualTo(490);
+  }
+
+  /** Regression test: after a split, the first frames filled the node's write buffers. */
+  @Test
+  void newLogUsesTheCurrentBufferSize() throws RocksDBException {
+    store.db.resizeBuffers(4 * MIB, 64 << 10);
+
+    entry(store, 1).append(ORDERS, body(4000)).write();
+
+    assertThat(store.db.frames().getDescriptor().getOptions().arenaBlockSize()).isEqualTo(64 << 10);
+  }
+
   @Test
   void staysBoundedWhileWritesKeepPaceWithRemovals() {
     for (int second = 0; second < 30; second++) {
@@ -133,6 +179,8 @@ final class MessageLogTest {
 
   @Test
   void mergesTheFilesOfFrequentFlushes() {
+    publish(1, i -> true);
+    List<String> large = files();
     for (int i = 0; i < 60; i++) {
       entry(store, 1).append(ORDERS, body(300)).write();
       // Flushes, and waits until the file has moved down.
@@ -140,8 +188,8 @@ final class MessageLogTest {
       store.compact(false, 4 * MIB);
     }
 
-    assertThat(files()).hasSizeLessThan(30);
-    assertThat(frames()).isEqualTo(60);
+    assertThat(files()).hasSizeLessThan(35).containsAll(large);
+    assertThat(frames()).isEqualTo(1060);
   }
 
   @Test
