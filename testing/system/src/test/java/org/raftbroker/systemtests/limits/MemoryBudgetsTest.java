@@ -157,7 +157,7 @@ class MemoryBudgetsTest {
   }
 
   private static void openCallsWithoutRequests(Channel channel) {
-    for (int i = 0; i < 1_600; i++) {
+    for (int i = 0; i < 2_000; i++) {
       channel
           .newCall(BrokerGrpc.getFetchMethod(), CallOptions.DEFAULT)
           .start(new ClientCall.Listener<>() {}, new Metadata());

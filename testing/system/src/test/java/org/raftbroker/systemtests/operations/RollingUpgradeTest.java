@@ -273,7 +273,9 @@ class RollingUpgradeTest {
   private void assertEnds(BrokerProcess node, String how) {
     node.install(old);
     node.start();
-    assertThat(node.awaitEnd(TIMEOUT)).isEqualTo(1);
+    // Covers the start, and a shutdown that only the watchdog ends if a replica reads a newer
+    // entry.
+    assertThat(node.awaitEnd(TIMEOUT.multipliedBy(2))).isEqualTo(1);
     assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
 
