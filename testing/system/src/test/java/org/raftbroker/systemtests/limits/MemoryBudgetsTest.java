@@ -29,6 +29,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
@@ -162,6 +163,8 @@ class MemoryBudgetsTest {
           .newCall(BrokerGrpc.getFetchMethod(), CallOptions.DEFAULT)
           .start(new ClientCall.Listener<>() {}, new Metadata());
     }
+    // gRPC does not flush the headers of unary calls until the connection sends a request.
+    open(channel, BrokerGrpc.getFetchMethod(), FetchRequest.getDefaultInstance());
   }
 
   /** Opens workers that never settle, and subscriptions that never read. */
