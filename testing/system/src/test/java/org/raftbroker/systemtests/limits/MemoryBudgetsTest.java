@@ -90,6 +90,9 @@ class MemoryBudgetsTest {
         // A separate client, so that shedding these calls does not end the readers.
         openCallsWithoutRequests(connect(cluster, n, 100 + client));
       }
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .until(cluster.node(n)::log, log -> log.contains("open calls exceed"));
     }
 
     List<Future<PublishResponse>> publishes = new ArrayList<>();
@@ -118,9 +121,7 @@ class MemoryBudgetsTest {
     assertThat(peaks.get("broker_unread_bytes")).isGreaterThan(32L << 20);
     assertThat(peaks.get("broker_publishes_waiting")).isPositive();
     for (int n = 1; n <= cluster.size(); n++) {
-      assertThat(cluster.node(n).log())
-          .contains("open calls exceed")
-          .doesNotContain("OutOfMemory", "OutOfDirectMemory");
+      assertThat(cluster.node(n).log()).doesNotContain("OutOfMemory", "OutOfDirectMemory");
     }
     disconnect();
     cluster.awaitAllReplicas();
