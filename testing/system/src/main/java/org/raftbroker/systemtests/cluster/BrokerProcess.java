@@ -26,10 +26,6 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerProcess {
   private static final Duration POLL = Duration.ofMillis(50);
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
-
-  /** Prometheus' default. Unlike a probe, a scrape must outlast a full garbage collection. */
-  private static final Duration SCRAPE_TIMEOUT = Duration.ofSeconds(10);
-
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(20);
 
   private final NodePlace place;
@@ -162,9 +158,13 @@ public final class BrokerProcess {
   }
 
   public String httpBody(String path) {
+    return httpBody(path, HTTP_TIMEOUT);
+  }
+
+  public String httpBody(String path, Duration timeout) {
     try {
       HttpURLConnection connection = connect(path);
-      connection.setReadTimeout((int) SCRAPE_TIMEOUT.toMillis());
+      connection.setReadTimeout((int) timeout.toMillis());
       try (var body = connection.getInputStream()) {
         return new String(body.readAllBytes(), StandardCharsets.UTF_8);
       }

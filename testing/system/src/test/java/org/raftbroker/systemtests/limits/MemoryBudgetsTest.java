@@ -71,6 +71,7 @@ class MemoryBudgetsTest {
   void nodesSurviveWithAllBudgetsFull(@TempDir Path directory) throws Exception {
     LocalCluster cluster = own.start(new ClusterSpec(3, 8, ""), directory);
     NodeClient first = cluster.client(1);
+    Map<String, Long> peaks = new ConcurrentSkipListMap<>();
     fillSubjectCaches(first);
     for (String group : List.of("jobs", "large")) {
       var unused =
@@ -84,6 +85,7 @@ class MemoryBudgetsTest {
                       .build());
     }
     for (int n = 1; n <= cluster.size(); n++) {
+      sample(cluster.node(n), peaks); // the first scrape loads many classes
       openIdleConnections(cluster, n);
       for (int client = 0; client < CLIENTS; client++) {
         openReaders(connect(cluster, n, client));
@@ -106,7 +108,7 @@ class MemoryBudgetsTest {
                 PublishRequest.newBuilder().setSubject("large." + subject).setBody(MIB).build()));
       }
     }
-    Map<String, Long> peaks = new ConcurrentSkipListMap<>();
+
     Awaitility.await()
         .pollInterval(Duration.ofSeconds(1))
         .atMost(TIMEOUT.multipliedBy(2))
@@ -130,7 +132,9 @@ class MemoryBudgetsTest {
 
   private static void sample(BrokerProcess node, Map<String, Long> peaks) {
     peaks.merge("resident", node.residentBytes(), Math::max);
-    node.httpBody("/metrics")
+    // With a full heap and shared CPUs, the nodes spend up to half of their time in full
+    // collections.
+    node.httpBody("/metrics", TIMEOUT)
         .lines()
         .filter(line -> line.matches("broker_(unread_bytes|publishes_waiting) .*"))
         .map(line -> line.split(" ", -1))
