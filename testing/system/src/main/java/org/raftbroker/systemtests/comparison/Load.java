@@ -53,7 +53,7 @@ final class Load {
   Sample run(List<Servers.Publishing> publishers, Duration before, Duration measured)
       throws Exception {
     start(publishers);
-    Thread.sleep(before.toMillis());
+    Thread.sleep(before.toMillis()); // lets the load reach its full rate
     long startNanos = System.nanoTime();
     Sample sample = measureUntil(() -> System.nanoTime() - startNanos >= measured.toNanos());
     stop();
@@ -82,7 +82,7 @@ final class Load {
     double cpuBefore = cpuSeconds();
     while (!isDone.getAsBoolean()) {
       requireNoFailure();
-      Thread.sleep(POLL_MILLIS);
+      Thread.sleep(POLL_MILLIS); // leaves the CPUs to the load
     }
     return new Sample(
         (System.nanoTime() - start) / 1e9,

@@ -67,7 +67,7 @@ final class Meter {
 
   private double busyCores() throws InterruptedException {
     double before = cpuSeconds();
-    Thread.sleep(IDLE_POLL.toMillis());
+    Thread.sleep(IDLE_POLL.toMillis()); // the interval over which CPU usage is measured
     return (cpuSeconds() - before) * 1e3 / IDLE_POLL.toMillis();
   }
 
