@@ -114,11 +114,11 @@ final class TenantIsolationTest {
   void boundsGroupUpdatesPerEntryWhenPruningAfterSplit() {
     createGroups(100);
     leader.publish(IntStream.range(0, 200).mapToObj(i -> "acme." + i));
-    leader.shard.propose(new SplitShard(HashRange.ALL, Map.of())).join();
+    leader.shard.writer().propose(new SplitShard(HashRange.ALL, Map.of())).join();
     maxUpdatesPerEntry.set(0);
 
     for (int step = 0; step < 20; step++) {
-      leader.shard.propose(Command.pruneSubjects()).join();
+      leader.shard.writer().propose(Command.pruneSubjects()).join();
     }
 
     assertThat(maxUpdatesPerEntry).hasValueBetween(1, 2_200);
@@ -180,10 +180,11 @@ final class TenantIsolationTest {
       leader.shard.reserve(subject, i).join();
       leader
           .shard
+          .writer()
           .propose(Command.replaceRetention(i, List.of(forgetting(subject.name())), false))
           .join();
       leader.moveClock(Duration.ofSeconds(2));
-      leader.shard.propose(Command.applyRetention(List.of(subject), List.of())).join();
+      leader.shard.writer().propose(Command.applyRetention(List.of(subject), List.of())).join();
     }
 
     assertThat(leader.shard.reader().retention().floors())
@@ -218,6 +219,7 @@ final class TenantIsolationTest {
             .build();
     leader
         .shard
+        .writer()
         .propose(new AdvanceGroup("g0", group.epoch(), List.of(Step.deadLetter(letter))))
         .join();
 

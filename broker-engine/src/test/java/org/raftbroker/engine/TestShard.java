@@ -52,6 +52,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.ShardQueries;
+import org.raftbroker.raft.ShardReads;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
@@ -227,20 +228,32 @@ public final class TestShard
 
   @SuppressWarnings("unchecked") // the argument of Shard.publish
   private Shard withFaults() {
+    ShardReads reads = readsWithFaults();
     return proxy(
         Shard.class,
+        (self, method, args) ->
+            switch (method.getName()) {
+              case "publish" -> publishOrHold((List<NewMessage>) args[0]);
+              case "reads" -> reads;
+              default -> method.invoke(shard, args);
+            });
+  }
+
+  private ShardReads readsWithFaults() {
+    ShardReads reads = shard.reads();
+    return proxy(
+        ShardReads.class,
         (self, method, args) -> {
           boolean hangs =
               args != null
                   && args[0] instanceof Subject subject
                   && hangingSubjects.contains(subject);
           return switch (method.getName()) {
-            case "publish" -> publishOrHold((List<NewMessage>) args[0]);
-            case "read" -> hangs ? new CompletableFuture<>() : method.invoke(shard, args);
-            case "isStoredLocally" -> !hangs && (boolean) method.invoke(shard, args);
-            case "subjects" -> isStale ? completedFuture(List.of()) : method.invoke(shard, args);
-            case "readBarrier" -> shard.readBarrier().thenRun(() -> isStale = false);
-            default -> method.invoke(shard, args);
+            case "read" -> hangs ? new CompletableFuture<>() : method.invoke(reads, args);
+            case "isStoredLocally" -> !hangs && (boolean) method.invoke(reads, args);
+            case "subjects" -> isStale ? completedFuture(List.of()) : method.invoke(reads, args);
+            case "readBarrier" -> reads.readBarrier().thenRun(() -> isStale = false);
+            default -> method.invoke(reads, args);
           };
         });
   }

@@ -7,12 +7,10 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Tenants;
@@ -37,16 +35,10 @@ import org.raftbroker.time.Scheduler;
  * is unknown only if this node abandons it. Later submissions then use a new origin, because the
  * shard would keep waiting for the old origin's missing sequence number.
  *
- * <p>After a split, requests for the child shard must not overtake requests that are in flight to
- * the parent. Both shards therefore hold back new requests until all in-flight batches have
- * completed. Only the parent can complete those batches, because it holds the deduplication state.
- * The requests in the parent's queue that belong to the child are then moved to the front of the
- * child's queue.
- *
  * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held,
  * because completions run callbacks.
  */
-final class GroupCommit {
+final class GroupCommit implements SplitHandOff.Sender {
   /** Maximum number of submissions in flight: half of the shard's deduplication window. */
   private static final int MAX_IN_FLIGHT = OriginState.WINDOW / 2;
 
@@ -65,6 +57,8 @@ final class GroupCommit {
   private static final long MAX_RETRY_MILLIS = 100;
   private static final Duration TICK = Duration.ofMillis(50);
 
+  final SplitHandOff splits = new SplitHandOff(this);
+
   private final int shard;
   private final ReplicatedShard.Context shared;
   private final GroupCommitConfig config;
@@ -78,23 +72,13 @@ final class GroupCommit {
   private final Linger linger;
 
   private long origin;
-  private long nextSequence = 1;
+  private long nextSequence;
   private long lastSentNanos;
   private long retryMillis = FIRST_RETRY_MILLIS;
   private long roundTripNanos; // a moving average
   private boolean retrying;
   private boolean ticking;
   private boolean closed;
-
-  private HashRange range = HashRange.ALL;
-  private IntConsumer onMoved = count -> {};
-  private final List<Child> children = new ArrayList<>();
-  private int releasedChildren;
-  // Whether the leader has reported a split that this node has not registered yet.
-  private boolean awaitsChild;
-  private boolean awaitsParent;
-
-  private record Child(HashRange range, GroupCommit commit) {}
 
   GroupCommit(
       int shard,
@@ -113,7 +97,7 @@ final class GroupCommit {
     this.entries = entries;
     this.timer = shared.timer();
     this.linger = new Linger(timer, this::sendWaiting);
-    this.origin = newOrigin();
+    startSession();
     this.lastSentNanos = timer.nanoTime();
   }
 
@@ -155,14 +139,15 @@ final class GroupCommit {
       if (rejection != null) {
         return CompletableFuture.failedFuture(rejection);
       }
-      enqueue(handOffToChildren(parts, false), false);
+      enqueue(splits.route(parts), false);
       attempts = sendReady();
     }
     attempts.forEach(this::follow);
     return Request.joined(parts);
   }
 
-  private void enqueue(List<Request> requests, boolean inFront) {
+  @Override
+  public void enqueue(List<Request> requests, boolean inFront) {
     queue.add(inFront ? requests : rejectFenced(requests), inFront);
     tickLater();
   }
@@ -192,12 +177,18 @@ final class GroupCommit {
       }
     }
     if (hasFenced) {
-      rejectFencedInQueue();
+      enqueue(drain(), false);
     }
   }
 
-  private void rejectFencedInQueue() {
-    enqueue(queue.removeWhile(request -> true), false);
+  @Override
+  public List<Request> drain() {
+    return queue.removeWhile(request -> true);
+  }
+
+  @Override
+  public void sendSoon() {
+    timer.execute(this::sendWaiting);
   }
 
   private long inFlightBytes() {
@@ -235,83 +226,6 @@ final class GroupCommit {
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem);
   }
 
-  // -- Splits. Lock order: the parent shard's lock before the child shard's lock.
-
-  /** Implements {@link ReplicatedShard#begin}. */
-  synchronized void begin(HashRange first, IntConsumer moveListener) {
-    range = first;
-    onMoved = moveListener;
-  }
-
-  /** Records a split. Must be called before the child gets its first request. */
-  synchronized void splitInto(GroupCommit child) {
-    synchronized (child) {
-      child.awaitsParent = true;
-    }
-    children.add(new Child(range.child(), child));
-    range = range.kept();
-    awaitsChild = false;
-    timer.execute(this::sendWaiting);
-  }
-
-  /**
-   * Unblocks any child shards that no longer need to wait for this shard, and returns whether this
-   * shard may send new batches.
-   */
-  private boolean isPastSplits() {
-    if (awaitsParent
-        || awaitsChild
-        || (releasedChildren < children.size() && !inFlightBatches.isEmpty())) {
-      return false;
-    }
-    if (releasedChildren < children.size()) {
-      enqueue(handOffToChildren(queue.removeWhile(request -> true), true), false);
-      children.subList(releasedChildren, children.size()).forEach(child -> child.commit.release());
-      releasedChildren = children.size();
-    }
-    return true;
-  }
-
-  /** Hands each child shard the requests for its subjects, and returns the remaining requests. */
-  private List<Request> handOffToChildren(List<Request> requests, boolean inFront) {
-    List<Request> rest = requests;
-    for (Child child : children) {
-      List<Request> kept = new ArrayList<>(rest.size());
-      List<Request> moved = new ArrayList<>(0);
-      rest.forEach(request -> request.divide(child.range, kept, moved));
-      if (!moved.isEmpty()) {
-        child.commit.inherit(moved, inFront);
-      }
-      rest = kept;
-    }
-    return rest;
-  }
-
-  /** Takes over requests that the parent has accepted, bypassing this shard's limits. */
-  private synchronized void inherit(List<Request> requests, boolean inFront) {
-    // Requests added at the front are not handed to child shards yet. They are divided along with
-    // the rest of the queue once the parent unblocks this shard.
-    enqueue(inFront ? requests : handOffToChildren(requests, false), inFront);
-    timer.execute(this::sendWaiting);
-  }
-
-  private synchronized void release() {
-    awaitsParent = false;
-    rejectFencedInQueue(); // the parent may have abandoned earlier messages
-    timer.execute(this::sendWaiting);
-  }
-
-  /**
-   * Requeues a batch that was permanently rejected after a split, and all later batches, to
-   * preserve order. Returns the shard count that the rejection implies, or 0 if this node already
-   * knows about the split.
-   */
-  private int requeueRejected(InFlightBatch denied) {
-    requeue(denied);
-    awaitsChild = releasedChildren == children.size();
-    return awaitsChild ? range.child().number() + 1 : 0;
-  }
-
   /** Requeues a batch that can never be applied, along with the later batches that depend on it. */
   private void requeue(InFlightBatch rejected) {
     InFlightBatch last;
@@ -319,22 +233,20 @@ final class GroupCommit {
       last = inFlightBatches.removeLast();
       enqueue(last.batch.selection.requests, true);
     } while (last != rejected);
-    origin = newOrigin();
-    nextSequence = 1;
+    startSession();
   }
 
   // -- sending: under the lock, so that submissions are sent in sequence order
 
   private List<Attempt> sendReady() {
-    if (!isPastSplits()
+    if (!splits.advance(inFlightBatches.isEmpty())
         || queue.isEmpty()
         || (inFlightBatches.isEmpty() && linger.shouldLinger(queue.messages(), queue.bytes()))) {
       return List.of();
     }
     long now = timer.nanoTime();
     if (inFlightBatches.isEmpty() && now - lastSentNanos > ORIGIN_IDLE_NANOS) {
-      origin = newOrigin();
-      nextSequence = 1;
+      startSession();
     }
     lastSentNanos = now;
     List<Attempt> attempts = new ArrayList<>(1);
@@ -468,9 +380,9 @@ final class GroupCommit {
         retryMillis = FIRST_RETRY_MILLIS;
         attempts = sendReady();
       } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
-        if (releasedChildren < children.size()
-            || inFlight.batch.submission.command().isWithin(range)) {
-          shards = requeueRejected(inFlight);
+        if (splits.mayHaveMoved(inFlight.batch.submission.command())) {
+          requeue(inFlight);
+          shards = splits.awaitSplit();
         } else { // a caller bug, which must not be mistaken for another split
           lost =
               new BrokerException(
@@ -500,7 +412,7 @@ final class GroupCommit {
       }
     }
     if (shards > 0) {
-      onMoved.accept(shards);
+      splits.announce(shards);
     }
     if (failure != null) {
       shared.observer().onRetry(shard, String.valueOf(failure.getMessage()));
@@ -597,13 +509,13 @@ final class GroupCommit {
     List<InFlightBatch> givenUp = List.copyOf(inFlightBatches);
     inFlightBatches.clear();
     fence(givenUp.stream().flatMap(one -> one.batch.selection.requests.stream()).toList(), cause);
-    origin = newOrigin();
-    nextSequence = 1;
+    startSession();
     return givenUp;
   }
 
-  private long newOrigin() {
-    return timer.random().nextLong() | 1; // never NO_ORIGIN, which is 0
+  private void startSession() {
+    origin = timer.random().nextLong() | 1; // never NO_ORIGIN, which is 0
+    nextSequence = 1;
   }
 
   /** Stops accepting requests. The future completes when all pending requests have completed. */

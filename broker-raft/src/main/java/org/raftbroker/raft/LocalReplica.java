@@ -17,6 +17,7 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.MessageReader;
 import org.raftbroker.storage.ShardReader;
@@ -29,7 +30,7 @@ import org.raftbroker.time.FairLimiter;
  * come from the local store, or from the archive if they were evicted. Reads that need the latest
  * state first wait for the leader's commit index to be applied.
  */
-final class LocalReplica implements ShardQueries {
+public final class LocalReplica implements ShardQueries {
   /** Maximum number of concurrent disk reads, which is enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
@@ -45,7 +46,7 @@ final class LocalReplica implements ShardQueries {
   private final ReplicatedLog log;
   private final ShardReader reader;
   private final ReadBarriers barriers;
-  final ArchiveReads archive;
+  private final ArchiveReads archive;
   private final ReplicatedShard.Context shared;
 
   LocalReplica(
@@ -258,8 +259,13 @@ final class LocalReplica implements ShardQueries {
             });
   }
 
-  /** Reads on the calling thread; throws a {@link StoreException} if the store cannot be read. */
-  CompletableFuture<MessageRange> readNow(Subject subject, long fromId, int maxBytes) {
+  /**
+   * Like {@link #read}, but on the calling thread. The future is already complete unless the
+   * messages must be read from the archive.
+   *
+   * @throws StoreException if the replica cannot be read
+   */
+  public CompletableFuture<MessageRange> readNow(Subject subject, long fromId, int maxBytes) {
     long keptFrom = Math.max(fromId, reader.firstId(subject));
     if (keptFrom > reader.evictedId(subject)) {
       MessageRange run = readStore(subject, keptFrom, maxBytes);
@@ -303,14 +309,20 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis) {
     return readBarrier()
-        .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
+        .thenCompose(done -> fromDisk(subject, () -> searchByTime(subject, timeMillis)));
   }
 
   /**
    * Finds the first ID at or after the given time in the replica's applied state. Runs on the
    * calling thread.
    */
-  CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
+  public CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
+    return timeMillis == 0
+        ? CompletableFuture.completedFuture(1L)
+        : searchByTime(subject, timeMillis);
+  }
+
+  private CompletableFuture<Long> searchByTime(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
     return evictedId < reader.firstId(subject)
@@ -379,6 +391,13 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<RaftState> raftState() {
     return now(log::raftState);
+  }
+
+  /**
+   * Returns the most recent loss detected by a read since the last call, or null if there is none.
+   */
+  public @Nullable LostRange takeLoss() {
+    return archive.takeLoss();
   }
 
   /** Performs a read barrier. Like a publish, the barrier is retried during a leader election. */

@@ -12,9 +12,7 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
-import org.raftbroker.storage.StoreException;
 
 /**
  * A location-transparent handle to a shard, which serves publishes and reads for the subjects that
@@ -26,9 +24,13 @@ import org.raftbroker.storage.StoreException;
  * Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an archive also {@link
  * Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
  */
-public interface Shard extends ShardQueries {
+public interface Shard {
   /** Returns the shard's number, from 0 to the number of shards - 1. */
   int number();
+
+  ShardReads reads();
+
+  ShardStatus status();
 
   /**
    * Verifies that the cluster has reached a feature level, so that every leader supports it.
@@ -97,63 +99,6 @@ public interface Shard extends ShardQueries {
   default CompletableFuture<Long> delete(Subject subject) {
     return submit(Command.deleteSubject(subject));
   }
-
-  /**
-   * {@inheritDoc}
-   *
-   * <p>If this node's replica is serving, it is read on the calling thread before this method
-   * returns, so the call may block on the disk.
-   *
-   * @return the same range as {@link ShardQueries#read}, except that it may end below {@code
-   *     knownHead} if no replica has later messages
-   * @throws StoreException if this node's replica cannot be read and there is no other replica
-   */
-  @Override
-  CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
-
-  /**
-   * Returns a subject's maximum body size in bytes as known to this node, or 0 for no limit. If no
-   * local replica has the setting in memory, it is fetched in the background: the first call for a
-   * subject returns 0, and later calls return a value that is about a second old. Never accesses
-   * the disk.
-   */
-  int maxBodyBytes(Subject subject);
-
-  /** Returns whether a local replica is serving reads. */
-  boolean servesLocally();
-
-  /** Returns whether another node is known to have a replica. */
-  boolean servesRemotely();
-
-  /**
-   * Returns whether all messages from the given ID onwards are in the local store. May access the
-   * disk.
-   */
-  boolean isStoredLocally(Subject subject, long fromId);
-
-  /** Returns the shard leader known to this node, or null if there is none. */
-  @Nullable String leaderId();
-
-  /**
-   * Verifies in the background that a member is still the leader. Only needed on a node without a
-   * replica, because a replica detects leader changes itself.
-   */
-  default void verifyLeader(String memberId) {}
-
-  /** Returns whether this node's replica is serving and knows a leader. */
-  boolean hasLeaderContact();
-
-  /**
-   * Returns the highest locally applied ID, or 0 if there is none or no local replica is serving.
-   * May access the disk.
-   */
-  long localHead(Subject subject);
-
-  /**
-   * Returns the status of the local replica. The role is {@code ABSENT} if this node has no
-   * replica.
-   */
-  ReplicaStatus status();
 
   /**
    * Transfers leadership to another replica, if this replica is the leader.

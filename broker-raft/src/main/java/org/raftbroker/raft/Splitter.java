@@ -27,14 +27,15 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
     HashRange range = layout.parentOf(layout.count());
     if (layout.count() >= targetShards
         || range.number() != shard.number()
-        || !shard.leads()
+        || !shard.status().leads()
         || shard.reader().split().isPruning()) {
       return completedFuture(null);
     }
     return shards
         .get(layout.count() - 1)
+        .reads()
         .readBarrier()
-        .thenCompose(works -> shard.propose(new SplitShard(range, voters)));
+        .thenCompose(works -> shard.writer().propose(new SplitShard(range, voters)));
   }
 
   /**
@@ -42,15 +43,15 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
    * progress; pruning cannot proceed while archiving lags.
    */
   public CompletableFuture<Boolean> pruneSome() {
-    SplitState before = shard.leads() ? shard.reader().split() : SplitState.NONE;
+    SplitState before = shard.status().leads() ? shard.reader().split() : SplitState.NONE;
     if (!before.isPruning()) {
       return completedFuture(false);
     }
     int child = before.range().number() + before.range().modulus() / 2;
     CompletableFuture<Void> childWorks =
-        before.isConfirmed() ? completedFuture(null) : shards.get(child).readBarrier();
+        before.isConfirmed() ? completedFuture(null) : shards.get(child).reads().readBarrier();
     return childWorks
-        .thenCompose(works -> shard.propose(Command.pruneSubjects()))
+        .thenCompose(works -> shard.writer().propose(Command.pruneSubjects()))
         .thenApply(done -> !shard.reader().split().equals(before));
   }
 }

@@ -1,31 +1,20 @@
 package org.raftbroker.server;
 
-import io.grpc.ManagedChannel;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
-import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.NodeHealth;
-import org.raftbroker.cluster.health.ObservedNode;
-import org.raftbroker.cluster.health.ObservedShard;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.MemoryPlan;
-import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
-import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
@@ -34,12 +23,9 @@ import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
-import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.ratis.RatisNode;
 import org.raftbroker.raft.replica.DataDirectory;
@@ -77,10 +63,8 @@ import org.raftbroker.server.tracing.Tracing;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
-import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.rocksdb.RocksStores;
-import org.raftbroker.time.BackgroundTask;
-import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
@@ -96,18 +80,8 @@ import org.slf4j.LoggerFactory;
 public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
-  private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
+  private static final Duration TASK_LOG_PERIOD = Duration.ofMillis(500);
   private static final Duration RAFT_PORTS_PERIOD = Duration.ofSeconds(5);
-  private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
-
-  /**
-   * How long a node that can already serve one shard waits for the remaining shards to elect
-   * leaders.
-   */
-  private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
-
-  private static final Set<ReplicaStatus.Role> VOTING =
-      Set.of(ReplicaStatus.Role.LEADER, ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.CANDIDATE);
 
   private final NodeConfig config;
   private final BrokerMetrics metrics = new BrokerMetrics();
@@ -146,12 +120,8 @@ public final class BrokerNode {
 
   private final Scheduler lookups = scheduler.fork("dns", 4);
   private final Int32Limit int32Limit = new Int32Limit();
-  private final CatchUp catchUp;
   private final WarmUp warmUp;
-  private volatile boolean started;
-  private volatile boolean wasReady;
-  private volatile long servedNothingNanos = System.nanoTime();
-  private volatile boolean stopping;
+  private final Readiness readiness;
 
   /**
    * Opens the data directory and the stores, without starting any component.
@@ -227,7 +197,6 @@ public final class BrokerNode {
             clock::stampMillis,
             sharedStorage == null ? null : sharedStorage.forShards());
     peers.reportShardsTo(ratis.shards()::extendTo);
-    catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(shard));
 
     feeds = new PeerFeeds(directory, peers, loops);
     delivery =
@@ -283,43 +252,14 @@ public final class BrokerNode {
             .orElse(null);
     FairLimiter pending =
         FairLimiter.shared(Math.min(config.groupCommit().maxPendingBytes(), budget.pendingBytes()));
-    BrokerService broker =
-        new BrokerService(
-            membership,
-            ratis.shards(),
-            delivery,
-            broadcast,
-            groups,
-            config.limits(),
-            pending,
-            security.quotas,
-            loops,
-            metrics,
-            tracing == null ? MessageTracer.NONE : tracing);
-    AdminService admin =
-        new AdminService(
-            new AdminService.Build(cluster.name(), version, Instant.now()),
-            membership,
-            ratis.shards(),
-            new ClusterAdmin(map, controlPlane.editor(), peers, clock::acceptJump),
-            new AccessAdmin(security.policy, peers),
-            new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
-            new StorageAdmin(ratis.shards(), sharedStorage),
-            groups,
-            retention,
-            security.quotas,
-            delivery,
-            this::health,
-            metrics::activity,
-            ratis::spareDiskBytes);
     grpc =
         new GrpcServer(
             config.listen().grpc(),
             config.limits(),
             config.memory(),
             loops,
-            broker,
-            admin,
+            brokerService(broadcast, pending),
+            adminService(version),
             peerService,
             controlPlane.service(),
             credentials,
@@ -329,8 +269,31 @@ public final class BrokerNode {
         new WarmUp(
             config.node().warmUp(),
             ratis.shards(),
-            client -> serveSandbox(broadcast, client),
-            System::nanoTime);
+            new WarmUpServer(
+                config,
+                own,
+                stores,
+                peers,
+                membership,
+                delivery,
+                broadcast,
+                groups,
+                security.access,
+                loops),
+            scheduler::nanoTime);
+    readiness =
+        new Readiness(
+            own,
+            map,
+            membership,
+            clock,
+            ratis,
+            controlPlane,
+            security,
+            sharedStorage,
+            warmUp,
+            grpc,
+            maintenance);
     ratis.deferLeadershipUntil(warmUp::allowsLeadership);
     console = config.console().enabled() ? console(config, own) : null;
     http =
@@ -343,6 +306,44 @@ public final class BrokerNode {
             certificates == null
                 ? null
                 : new HttpSecurity(PortTls.http(certificates), security.access));
+    exportMetrics(budget, pending);
+  }
+
+  private BrokerService brokerService(PeerBroadcast broadcast, FairLimiter pending) {
+    return new BrokerService(
+        membership,
+        ratis.shards(),
+        delivery,
+        broadcast,
+        groups,
+        config.limits(),
+        pending,
+        security.quotas,
+        loops,
+        metrics,
+        tracing == null ? MessageTracer.NONE : tracing);
+  }
+
+  private AdminService adminService(String version) {
+    return new AdminService(
+        new AdminService.Build(config.cluster().name(), version, Instant.now()),
+        membership,
+        ratis.shards(),
+        new ClusterAdmin(map, controlPlane.editor(), peers, clock::acceptJump),
+        new AccessAdmin(security.policy, peers),
+        new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
+        new StorageAdmin(ratis.shards(), sharedStorage),
+        groups,
+        retention,
+        security.quotas,
+        delivery,
+        this::health,
+        metrics::activity,
+        ratis::spareDiskBytes);
+  }
+
+  private void exportMetrics(DiskBudget budget, FairLimiter pending) {
+    NodeCertificates certificates = own.certificates();
     metrics.watch(ratis.shards());
     metrics.watch(delivery);
     metrics.watch(dispatchers);
@@ -369,51 +370,6 @@ public final class BrokerNode {
     metrics.watchWaitingPublishes(pending::waiting);
   }
 
-  /**
-   * Implements {@link WarmUp.Sandbox} on a loopback port, with the node's TLS and authentication.
-   */
-  private void serveSandbox(PeerBroadcast broadcast, WarmUp.Client client)
-      throws IOException, InterruptedException {
-    try (var unexported = new BrokerMetrics();
-        var scratch =
-            new ScratchShard(own.id(), stores, config.node().dataDir().resolve("warm-up"))) {
-      Policy noTenants = new Policy(AccessPolicy.getDefaultInstance());
-      BrokerService broker =
-          new BrokerService(
-              membership,
-              scratch.start(peers, unexported),
-              delivery,
-              broadcast,
-              groups,
-              config.limits(),
-              FairLimiter.shared(config.groupCommit().maxPendingBytes()),
-              new Quotas(() -> noTenants, System::nanoTime),
-              loops,
-              unexported,
-              MessageTracer.NONE);
-      String host = InetAddress.getLoopbackAddress().getHostAddress();
-      GrpcServer server =
-          new GrpcServer(
-              new Address(host, 0),
-              config.limits(),
-              config.memory(),
-              loops,
-              broker,
-              own.certificates(),
-              security.access,
-              unexported);
-      server.start();
-      ManagedChannel channel =
-          loops.connect(PortTls.toPeer(own, own.id(), new Address(host, server.port()))).build();
-      try {
-        client.run(channel);
-      } finally {
-        channel.shutdownNow();
-        server.close(Duration.ofSeconds(1));
-      }
-    }
-  }
-
   private void watch(String port, ConnectionLimit connections) {
     metrics.watchConnections(port, connections::connections, connections::rejected);
   }
@@ -427,15 +383,10 @@ public final class BrokerNode {
 
   /** Returns the timestamp of the newest log entry in this node's replicas; 0 if there is none. */
   private long newestEntryMillis() {
-    return ratis.shards().all().stream().mapToLong(BrokerNode::lastTimeMillis).max().orElse(0);
-  }
-
-  private static long lastTimeMillis(ReplicatedShard shard) {
-    try {
-      return shard.reader().lastTimeMillis();
-    } catch (StoreException e) {
-      return 0; // the local replica is missing or out of service
-    }
+    return ratis.shards().all().stream()
+        .mapToLong(shard -> shard.reader().ifServed(ShardReader::lastTimeMillis).orElse(0L))
+        .max()
+        .orElse(0);
   }
 
   private Console console(NodeConfig config, NodeCredentials own) {
@@ -487,9 +438,8 @@ public final class BrokerNode {
     controlPlane.start(maintenance, lookups);
     security.start(maintenance);
     maintenance.repeat("raft-ports", RAFT_PORTS_PERIOD, RAFT_PORTS_PERIOD, ratis::checkPeerPorts);
-    maintenance.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
-    scheduler.every(READINESS_PERIOD, READINESS_PERIOD, scheduler.tasks()::logProblems);
-    started = true;
+    scheduler.every(TASK_LOG_PERIOD, TASK_LOG_PERIOD, scheduler.tasks()::logProblems);
+    readiness.start();
     log.atInfo()
         .addKeyValue("node", config.node().id())
         .addKeyValue("cluster", config.cluster().name())
@@ -508,139 +458,12 @@ public final class BrokerNode {
     return controlPlane.join().tooOld();
   }
 
-  private synchronized boolean checkReadiness() {
-    catchUp.check();
-    NodeHealth now = health();
-    if (now.has(Condition.Type.WARMING_UP)) {
-      warmUp.begin(maintenance);
-    }
-    wasReady = now.isReady();
-    grpc.serving(now.isReady());
-    return now.isReady();
+  Readiness readiness() {
+    return readiness;
   }
 
-  /**
-   * Returns whether this node is assigned a replica of the shard but is not a voter yet. Also
-   * returns true until this node has received the cluster map.
-   */
-  private boolean lacksVote(Shard shard) {
-    return !map.isKnown()
-        || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
-            && !VOTING.contains(shard.status().role()));
-  }
-
-  /**
-   * Waits until the started node is ready or the timeout expires. While waiting, runs the startup
-   * steps without their usual delays, which add up to a second. For single-node clusters only,
-   * because running without delays would flood peers with calls.
-   */
-  NodeHealth expedite(Duration waitTime) throws InterruptedException {
-    controlPlane.discovery().skipListening();
-    CountDownLatch ready = new CountDownLatch(1);
-    // This task is short-lived, so keep it out of the node's task registry. Persistent failures are
-    // reported by the periodic tasks.
-    BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
-    Scheduler.Timer steps =
-        maintenance.every(
-            Duration.ZERO,
-            HURRIED_PERIOD,
-            () -> {
-              startup.run(controlPlane::step);
-              if (checkReadiness()) {
-                ready.countDown();
-              }
-            });
-    var unused = ready.await(waitTime.toNanos(), TimeUnit.NANOSECONDS);
-    steps.cancel();
-    return health();
-  }
-
-  /** Observes the node and returns its health. Thread-safe and non-blocking. */
   private NodeHealth health() {
-    List<ObservedShard> shards = ratis.shards().all().stream().map(this::observe).toList();
-    if (shards.stream().noneMatch(ObservedShard::isServed)) {
-      servedNothingNanos = System.nanoTime();
-    }
-    return NodeHealth.of(
-        new ObservedNode(
-            componentConditions(),
-            shards,
-            map.isKnown() ? map.map() : null,
-            membership.addresses().unreachable(),
-            !wasReady && System.nanoTime() - servedNothingNanos <= LEADER_WAIT.toNanos()));
-  }
-
-  private List<Condition> componentConditions() {
-    List<Condition> all = new ArrayList<>();
-    add(all, Condition.Type.STOPPING, stopping ? "the node is stopping" : null);
-    add(all, Condition.Type.STARTING, started ? null : "the node is starting");
-    add(all, Condition.Type.WARMING_UP, warmUp.isOver() ? null : "the node is warming up");
-    add(all, Condition.Type.NOT_JOINED, controlPlane.waitsFor());
-    add(all, Condition.Type.SECURITY, security.problem());
-    add(
-        all,
-        clock.isReady() ? Condition.Type.CLOCK_SKEW : Condition.Type.CLOCK_UNUSABLE,
-        clock.problem());
-    add(all, Condition.Type.STALLED_CLIENT, grpc.responses().problem());
-    add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());
-    if (sharedStorage != null) {
-      sharedStorage.historyCondition().ifPresent(all::add);
-      sharedStorage
-          .problems()
-          .forEach(problem -> add(all, Condition.Type.ARCHIVE_DEGRADED, problem));
-    } else if (!map.map().archiveId().isEmpty()) {
-      add(
-          all,
-          Condition.Type.ARCHIVE_DISABLED,
-          "the cluster uses Cassandra and PostgreSQL; restart this node with archive.enabled");
-    }
-    membership
-        .addresses()
-        .duplicates()
-        .values()
-        .forEach(node -> add(all, Condition.Type.DUPLICATE_NODE, node));
-    own.foreignNodes().forEach(node -> add(all, Condition.Type.FOREIGN_NODE, node));
-    scheduler.tasks().problems().forEach(problem -> add(all, Condition.Type.TASK_FAILING, problem));
-    return all;
-  }
-
-  private static void add(List<Condition> all, Condition.Type type, @Nullable String message) {
-    if (message != null) {
-      all.add(new Condition(type, message));
-    }
-  }
-
-  private ObservedShard observe(ReplicatedShard shard) {
-    BrokerException error = shard.publishError();
-    return new ObservedShard(
-        shard.number(),
-        problem(shard),
-        shard.isLeaderless(),
-        catchUp.isBehind(shard),
-        error == null ? null : error.getMessage(),
-        ratis.servingVoters(shard.number()));
-  }
-
-  private @Nullable String problem(ReplicatedShard shard) {
-    String impairment = shard.impairment(); // check before status(), which may block on the disk
-    if (impairment != null) {
-      return impairment;
-    }
-    ReplicaStatus status = shard.status();
-    if (status.problem() != null) {
-      return "is out of service: " + status.problem();
-    }
-    if (status.role() == ReplicaStatus.Role.LEARNER) {
-      return null; // other nodes serve the shard meanwhile
-    }
-    if (status.leaderId() == null) {
-      // Stay ready during an election, which only delays requests. Failing the readiness probe
-      // would take all nodes out of service simultaneously.
-      return wasReady && shard.toleratesElection() ? null : "has no leader";
-    }
-    return !status.isAbsent() && shard.awaitsArchiveInitialization()
-        ? "is not open yet: its leader is still reading the catalog"
-        : null;
+    return readiness.health();
   }
 
   /**
@@ -651,7 +474,7 @@ public final class BrokerNode {
   public void stop() throws IOException, InterruptedException {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();
-    stopping = true;
+    readiness.stop();
     scheduler.tasks().close();
     maintenance.close();
     lookups.close();

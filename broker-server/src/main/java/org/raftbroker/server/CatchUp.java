@@ -34,6 +34,7 @@ final class CatchUp {
       if (asking.add(shard)) {
         var unused =
             shard
+                .reads()
                 .readBarrier()
                 .whenComplete(
                     (done, failure) -> {

@@ -106,17 +106,20 @@ final class ControlPlane {
     follower =
         new MapWatcher(
             map,
-            () -> keeper.hasLeaderContact() ? keeper.reader().clusterMap() : VersionedMap.NONE,
+            () ->
+                keeper.status().hasLeaderContact()
+                    ? keeper.reader().clusterMap()
+                    : VersionedMap.NONE,
             peers::peers,
             (peer, after) -> peers.awaitMap(peer, after).thenApply(this::unlessForeign));
     placement =
         new PlacementDriver(
-            config.placement(), editor, keeper::leads, ratis::settledVoters, membership);
+            config.placement(), editor, keeper.status()::leads, ratis::settledVoters, membership);
     upgrade =
         new UpgradeDriver(
             config.upgrade(),
             editor,
-            () -> keeper.leads() && clock.isConfirmed() && !isOpening(),
+            () -> keeper.status().leads() && clock.isConfirmed() && !isOpening(),
             ratis.shards(),
             level -> {
               if (sharedStorage != null && !keeper.reader().retention().isDrill()) {
@@ -172,7 +175,9 @@ final class ControlPlane {
    */
   private boolean isOpening() {
     return ratis.shards().all().stream()
-        .anyMatch(shard -> shard.servesLocally() && shard.awaitsArchiveInitialization());
+        .anyMatch(
+            shard ->
+                shard.status().servesLocally() && shard.admission().awaitsArchiveInitialization());
   }
 
   /** Returns the map that a new cluster starts with. */

@@ -81,7 +81,7 @@ record ForceNewCluster(NodeConfig config) {
   DiskReport inspect(List<Member> members, ReplicatedShards shards) throws IOException {
     DiskReport.Builder report = inspect(members, shards.layout().count()).toBuilder();
     shards.all().stream()
-        .filter(ReplicatedShard::servesLocally)
+        .filter(shard -> shard.status().servesLocally())
         .map(ReplicatedShard::reader)
         .max(Comparator.comparingLong(ShardReader::lastTimeMillis))
         .ifPresent(

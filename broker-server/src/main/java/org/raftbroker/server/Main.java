@@ -234,9 +234,9 @@ public final class Main implements Callable<Integer> {
   }
 
   private void awaitReady(BrokerNode node) throws InterruptedException {
-    for (NodeHealth now = node.expedite(READY_TIMEOUT);
+    for (NodeHealth now = node.readiness().expedite(READY_TIMEOUT);
         !now.isReady();
-        now = node.expedite(READY_TIMEOUT)) {
+        now = node.readiness().expedite(READY_TIMEOUT)) {
       // Do not allow shutdown before this point, because Ratis logs errors if it is closed while
       // adding a group.
       started.complete(node);

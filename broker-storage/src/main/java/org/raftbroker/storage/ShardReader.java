@@ -1,5 +1,6 @@
 package org.raftbroker.storage;
 
+import java.util.Optional;
 import java.util.function.Function;
 import org.raftbroker.message.Subject;
 
@@ -26,4 +27,21 @@ public interface ShardReader extends MessageReader, GroupReader, TierReader, Jou
    * inconsistent values, and use only the reader that it is given.
    */
   <T> T consistently(Subject subject, Function<ShardReader, T> query);
+
+  /**
+   * Runs a query, or returns empty if this node has no store in service for it. A failure of the
+   * store is still thrown.
+   */
+  default <T> Optional<T> ifServed(Function<ShardReader, T> query) {
+    try {
+      return Optional.of(query.apply(this));
+    } catch (NotServedException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Does not access the disk. */
+  default ShardPhase phase() {
+    return ShardPhase.of(archive(), level());
+  }
 }

@@ -4,7 +4,7 @@ package org.raftbroker.storage;
  * Indicates a store failure: the disk failed or is full, or a checksum does not match. The shard
  * stops; the files are left untouched.
  */
-public final class StoreException extends RuntimeException {
+public sealed class StoreException extends RuntimeException permits NotServedException {
   private static final long serialVersionUID = 1L;
 
   private final boolean damage;

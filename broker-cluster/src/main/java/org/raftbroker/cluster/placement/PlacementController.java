@@ -4,8 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.IntFunction;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.IntStream;
 import org.raftbroker.cluster.metadata.ClusterMap;
 
 /**
@@ -14,7 +13,6 @@ import org.raftbroker.cluster.metadata.ClusterMap;
  */
 public final class PlacementController {
   private final int maxMoves;
-  private final IntFunction<@Nullable Set<String>> settledVoters;
 
   // The placements that shards have already reached, to avoid repeated queries.
   private final Map<Integer, List<String>> settled = new HashMap<>();
@@ -23,11 +21,9 @@ public final class PlacementController {
    * Creates the controller.
    *
    * @param maxMoves the number of shards that may move replicas at the same time
-   * @param settledVoters returns a shard's voters, or null if they are unknown or changing
    */
-  public PlacementController(int maxMoves, IntFunction<@Nullable Set<String>> settledVoters) {
+  public PlacementController(int maxMoves) {
     this.maxMoves = maxMoves;
-    this.settledVoters = settledVoters;
   }
 
   /** Clears the cache. Must be called while another node leads. */
@@ -35,18 +31,39 @@ public final class PlacementController {
     settled.clear();
   }
 
-  /** Returns the map after the next change, or an equal map if no change is due. */
-  public ClusterMap next(ClusterMap map, Set<String> unreachable) {
+  /**
+   * Returns the shards whose voters the next change may depend on. Must precede each call to {@link
+   * #next}.
+   */
+  public List<Integer> shardsToQuery(ClusterMap map, Set<String> unreachable) {
     settled.entrySet().removeIf(was -> !was.getValue().equals(map.placement(was.getKey())));
-    return Rebalance.next(map, maxMoves, unreachable, shard -> voters(map, shard));
+    return Rebalance.dependsOnVoters(map, unreachable)
+        ? IntStream.range(0, map.placements().size())
+            .filter(shard -> !settled.containsKey(shard))
+            .boxed()
+            .toList()
+        : List.of();
   }
 
-  private @Nullable Set<String> voters(ClusterMap map, int shard) {
-    Set<String> placed = Set.copyOf(map.placement(shard));
-    Set<String> voters = settled.containsKey(shard) ? placed : settledVoters.apply(shard);
-    if (placed.equals(voters)) {
-      settled.put(shard, map.placement(shard));
-    }
-    return voters;
+  /**
+   * Returns the map after the next change, or an equal map if no change is due.
+   *
+   * @param observed the voters of the {@link #shardsToQuery}, except where they are unknown or
+   *     changing
+   */
+  public ClusterMap next(
+      ClusterMap map, Set<String> unreachable, Map<Integer, Set<String>> observed) {
+    observed.forEach(
+        (shard, voters) -> {
+          if (voters.equals(Set.copyOf(map.placement(shard)))) {
+            settled.put(shard, map.placement(shard));
+          }
+        });
+    return Rebalance.next(
+        map,
+        maxMoves,
+        unreachable,
+        shard ->
+            settled.containsKey(shard) ? Set.copyOf(map.placement(shard)) : observed.get(shard));
   }
 }

@@ -35,8 +35,7 @@ public final class Rebalance {
   /**
    * Returns the map after the next change, or the same map if no change is needed or possible yet.
    *
-   * @param voters returns a shard's voters, or null if they are unknown or changing; called only
-   *     when the result matters
+   * @param voters returns a shard's voters, or null if they are unknown or changing
    */
   public static ClusterMap next(
       ClusterMap map,
@@ -44,6 +43,15 @@ public final class Rebalance {
       Set<String> unreachable,
       IntFunction<@Nullable Set<String>> voters) {
     return map.paused() ? map : new Rebalance(map, unreachable, voters).step(maxMoves);
+  }
+
+  /** Returns whether the result of {@link #next} may depend on the shards' voters. */
+  static boolean dependsOnVoters(ClusterMap map, Set<String> unreachable) {
+    return !map.paused()
+        && (unreachable.stream().anyMatch(map::isUsed)
+            || map.members().values().stream()
+                .anyMatch(member -> member.state() == ClusterMember.State.LEAVING)
+            || !misplaced(map, Placement.of(map, unreachable)).isEmpty());
   }
 
   private ClusterMap step(int maxMoves) {

@@ -2,49 +2,51 @@ package org.raftbroker.cluster.replica;
 
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
-import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.ShardHealth;
 
-/** The observed state of a local replica. No method has side effects. */
-public interface ObservedReplica {
-  ReplicaState state();
+/**
+ * The state of a local replica at one instant.
+ *
+ * @param isOnDisk whether the replica has any files
+ * @param isStarted whether the replica has started and has not failed since
+ * @param isReplicating whether the log takes part in the quorum, even if the store is corrupt
+ * @param isHeldBack whether the leader has paused replication because this disk lacks space
+ * @param leads whether the replica is the leader and accepts entries
+ * @param leaderlessMillis for how long the replica has known no leader
+ * @param appliedIndex the index of the last entry in the store, or -1 if there is none
+ * @param receivedBytes during a rebuild, the size of the log and of complete or partial snapshots
+ * @param voterIds the voters that this replica knows, sorted by ID
+ * @param lagByFollower the number of entries that each responsive follower lacks; empty on a
+ *     follower
+ */
+public record ObservedReplica(
+    ReplicaState state,
+    boolean isOnDisk,
+    boolean isStarted,
+    boolean isReplicating,
+    boolean isHeldBack,
+    boolean leads,
+    long leaderlessMillis,
+    long appliedIndex,
+    long receivedBytes,
+    List<String> voterIds,
+    Map<String, Long> lagByFollower,
+    ShardHealth shardHealth) {
+  /** Maximum lag of an up-to-date replica. A busy shard commits this many entries very quickly. */
+  private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /** Returns whether the replica has any files. */
-  boolean isOnDisk();
+  public ObservedReplica {
+    voterIds = List.copyOf(voterIds);
+    lagByFollower = Map.copyOf(lagByFollower);
+  }
 
-  /** Returns whether the replica has started and has not failed since. */
-  boolean isStarted();
-
-  /** Returns whether the replica's log takes part in the quorum, even if its store is corrupt. */
-  boolean isReplicating();
-
-  /** Returns whether the leader has paused replication because this disk lacks space. */
-  boolean isHeldBack();
-
-  /** Returns whether the replica is the leader and accepts entries. */
-  boolean leads();
-
-  /** Returns for how long the replica has known no leader. */
-  long leaderlessMillis();
-
-  /** Returns the index of the last entry in the store, or -1 if there is none. */
-  long appliedIndex();
-
-  /** Returns the size of the log and snapshots, including a partially received snapshot. */
-  long receivedBytes();
-
-  /** Returns the voters that this replica knows, sorted by ID. */
-  List<String> voterIds();
-
-  /** Returns the number of entries that each responsive follower lacks. Empty on a follower. */
-  Map<String, Long> lagByFollower();
-
-  ShardHealth shardHealth();
-
-  /** Queries the shard's leader, which may block. Returns null if no leader responds. */
-  @Nullable RaftMembership queryGroup();
-
-  /** Queries the disk space that a copy of a member's replica needs, which may block. */
-  OptionalLong queryReplicaBytes(String memberId);
+  /** Returns whether each member is this leader, or serves as its up-to-date follower. */
+  public boolean areCaughtUp(List<String> members) {
+    return members.stream()
+        .filter(id -> !id.equals(shardHealth.leaderId()))
+        .allMatch(
+            id ->
+                shardHealth.serves(id)
+                    && lagByFollower.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES);
+  }
 }

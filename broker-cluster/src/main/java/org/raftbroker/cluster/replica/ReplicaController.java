@@ -7,7 +7,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.replica.ReplicaAction.Blocked;
 import org.raftbroker.cluster.replica.ReplicaAction.CatchUp;
 import org.raftbroker.cluster.replica.ReplicaAction.Join;
@@ -35,9 +34,6 @@ public final class ReplicaController {
    */
   private static final long LEADERLESS_TIMEOUT_MILLIS = 10_000;
 
-  /** Maximum lag of an up-to-date replica. A busy shard commits this many entries very quickly. */
-  private static final long MAX_LAG_ENTRIES = 1_000;
-
   /** The number of decisions between attempts to restart a failed replica. */
   private static final int RESTART_INTERVAL = 5;
 
@@ -45,58 +41,88 @@ public final class ReplicaController {
   private static final int HAND_OVER_DELAY = 15;
 
   private final String selfId;
-  private final ObservedReplica replica;
   private final ProgressDeadline deadline;
   private ReplicaAction previous = Local.WAIT;
   private int failedDecisions;
   private int handOverDecisions;
 
-  public ReplicaController(String selfId, ObservedReplica replica, LongSupplier nanoClock) {
+  /**
+   * The input of one decision.
+   *
+   * @param replica must have been observed before {@code group}
+   * @param placement the members that should have a replica. While it is unknown (empty), replicas
+   *     are only repaired
+   * @param group the leader's membership; null if it is changing, unknown or not {@linkplain
+   *     #needsGroup needed}
+   * @param copyBytes the disk space for a copy of the leader's replica; empty if it is unknown or
+   *     not {@linkplain #needsCopySize needed}
+   */
+  public record Observation(
+      ObservedReplica replica,
+      List<String> placement,
+      @Nullable RaftMembership group,
+      OptionalLong copyBytes) {}
+
+  public ReplicaController(String selfId, LongSupplier nanoClock) {
     this.selfId = selfId;
-    this.replica = replica;
     this.deadline = new ProgressDeadline(nanoClock);
   }
 
   /**
-   * Returns the next action.
-   *
-   * @param placement the members that should have a replica. While it is unknown (empty), replicas
-   *     are only repaired
+   * Returns whether the next decision depends on the membership, which costs a call to the leader.
    */
-  public ReplicaAction decide(List<String> placement) {
-    ReplicaState state = replica.state();
+  public boolean needsGroup(ObservedReplica replica, List<String> placement) {
+    return switch (replica.state()) {
+      case PENDING, ABSENT -> false;
+      case QUARANTINED, DEMOTED, LEARNER -> !replica.leads();
+      case VOTER ->
+          replica.leads() ? hasSurplusVoters(replica, placement) : mayBeRemoved(replica, placement);
+      case FAILED -> (failedDecisions + 1) % RESTART_INTERVAL == 0;
+    };
+  }
+
+  /** Returns whether the next decision may start a copy, and thus depends on its size. */
+  public static boolean needsCopySize(ObservedReplica replica) {
+    return replica.state() == ReplicaState.LEARNER && !replica.isOnDisk();
+  }
+
+  /** Returns the next action. */
+  public ReplicaAction decide(Observation seen) {
     previous =
-        switch (state) {
+        switch (seen.replica.state()) {
           case PENDING -> Local.WAIT;
-          case ABSENT -> placement.contains(selfId) ? Local.CREATE : Local.WAIT;
-          case QUARANTINED, DEMOTED, LEARNER -> rebuild(state, placement);
-          case VOTER -> replica.leads() ? lead(placement) : follow(placement);
-          case FAILED -> restart();
+          case ABSENT -> seen.placement.contains(selfId) ? Local.CREATE : Local.WAIT;
+          case QUARANTINED, DEMOTED, LEARNER -> rebuild(seen);
+          case VOTER -> seen.replica.leads() ? lead(seen) : follow(seen);
+          case FAILED -> restart(seen);
         };
     return previous;
   }
 
-  private ReplicaAction rebuild(ReplicaState state, List<String> placement) {
+  private ReplicaAction rebuild(Observation seen) {
+    ObservedReplica replica = seen.replica;
+    boolean isLearner = replica.state() == ReplicaState.LEARNER;
     if (replica.leads()) {
       // A learner that leads has applied every entry. A corrupt leader would spread its data.
-      return state == ReplicaState.LEARNER ? new CatchUp(replica.appliedIndex()) : Local.STEP_DOWN;
+      return isLearner ? new CatchUp(replica.appliedIndex()) : Local.STEP_DOWN;
     }
-    RaftMembership group = stableGroup();
+    RaftMembership group = seen.group;
     if (group == null) {
       // A learner may already be a voter, whose vote is needed to elect a leader.
-      return state == ReplicaState.LEARNER && replica.isOnDisk() && !replica.isStarted()
+      return isLearner && replica.isOnDisk() && !replica.isStarted()
           ? Local.START_LEARNER
           : Local.WAIT;
     }
     boolean isVoter = group.voters().contains(selfId);
-    return switch (state) {
-      case QUARANTINED -> isVoter ? leave(group, placement) : Local.DEMOTE;
+    return switch (replica.state()) {
+      case QUARANTINED -> isVoter ? leave(replica, group, seen.placement) : Local.DEMOTE;
       case DEMOTED -> isVoter ? Local.START_OVER : Local.DISCARD_FILES;
-      default -> isVoter ? catchUp(group) : join(group, placement);
+      default -> isVoter ? catchUp(replica, group) : join(seen, group);
     };
   }
 
-  private ReplicaAction leave(RaftMembership group, List<String> placement) {
+  private ReplicaAction leave(
+      ObservedReplica replica, RaftMembership group, List<String> placement) {
     // While a voter is missing, the log of a replica with a corrupt store still adds redundancy.
     return replica.isReplicating() && group.voters().size() < placement.size()
         ? Local.WAIT
@@ -104,19 +130,19 @@ public final class ReplicaController {
             group, group.voters().stream().filter(id -> !id.equals(selfId)).toList());
   }
 
-  private ReplicaAction join(RaftMembership group, List<String> placement) {
+  private ReplicaAction join(Observation seen, RaftMembership group) {
+    ObservedReplica replica = seen.replica;
     // A copy that cannot finish is abandoned, because it blocks all other membership changes.
-    if (isSurplus(placement) || (replica.isStarted() && replica.isHeldBack())) {
+    if (isSurplus(seen.placement) || (replica.isStarted() && replica.isHeldBack())) {
       return Local.DELETE;
     }
     if (replica.isStarted()) {
       return new Join(group);
     }
-    return replica.isOnDisk() ? Local.START_LEARNER : startIfItFits(group);
+    return replica.isOnDisk() ? Local.START_LEARNER : startIfItFits(replica, seen.copyBytes);
   }
 
-  private ReplicaAction startIfItFits(RaftMembership group) {
-    OptionalLong needed = replica.queryReplicaBytes(group.leaderId());
+  private ReplicaAction startIfItFits(ObservedReplica replica, OptionalLong needed) {
     if (needed.isEmpty()) {
       return Local.WAIT;
     }
@@ -129,25 +155,26 @@ public final class ReplicaController {
                 .formatted(needed.getAsLong(), selfId, usable));
   }
 
-  private ReplicaAction catchUp(RaftMembership group) {
+  private ReplicaAction catchUp(ObservedReplica replica, RaftMembership group) {
     if (!replica.isStarted()) {
       return replica.isOnDisk() ? Local.START_LEARNER : Local.START_OVER;
     }
     // Ratis also promotes a learner whose log sender has died. Rejoining creates a new sender.
-    return previous instanceof CatchUp && isLeaderless()
+    return previous instanceof CatchUp && isLeaderless(replica)
         ? Local.START_OVER
         : new CatchUp(group.committedIndex());
   }
 
-  private ReplicaAction lead(List<String> placement) {
-    if (!hasSurplusVoters(placement)) {
+  private ReplicaAction lead(Observation seen) {
+    List<String> placement = seen.placement;
+    if (!hasSurplusVoters(seen.replica, placement)) {
       handOverDecisions = 0;
       return Local.WAIT;
     }
     if (isSurplus(placement)) {
-      return handOver(placement);
+      return handOver(seen.replica, placement);
     }
-    RaftMembership group = areCaughtUp(replica, placement) ? stableGroup() : null;
+    RaftMembership group = seen.replica.areCaughtUp(placement) ? seen.group : null;
     return group != null && group.leaderId().equals(selfId) && group.voters().containsAll(placement)
         ? new RetainVoters(group, placement)
         : Local.WAIT;
@@ -157,7 +184,7 @@ public final class ReplicaController {
    * Chooses a successor if the preferred leader is unresponsive, or too unhealthy to request
    * leadership.
    */
-  private ReplicaAction handOver(List<String> placement) {
+  private ReplicaAction handOver(ObservedReplica replica, List<String> placement) {
     if (replica.lagByFollower().containsKey(placement.get(0))
         && ++handOverDecisions % HAND_OVER_DELAY != 0) {
       return Local.WAIT;
@@ -166,40 +193,40 @@ public final class ReplicaController {
         .filter(follower -> !follower.getValue().isLow() && follower.getValue().reachesLeader())
         .sorted(Comparator.comparingLong(follower -> follower.getValue().delayMillis()))
         .map(Map.Entry::getKey)
-        .filter(id -> placement.contains(id) && areCaughtUp(replica, List.of(id)))
+        .filter(id -> placement.contains(id) && replica.areCaughtUp(List.of(id)))
         .findFirst()
         .<ReplicaAction>map(TransferLeadership::new)
         .orElse(Local.WAIT);
   }
 
-  private ReplicaAction follow(List<String> placement) {
-    // No leader contacts a replica that was removed while its node was down.
-    boolean mayBeRemoved = !placement.isEmpty() && (isSurplus(placement) || isLeaderless());
-    return mayBeRemoved && isRemoved() ? Local.DELETE : Local.WAIT;
+  private ReplicaAction follow(Observation seen) {
+    return mayBeRemoved(seen.replica, seen.placement) && isRemoved(seen)
+        ? Local.DELETE
+        : Local.WAIT;
   }
 
-  private ReplicaAction restart() {
+  private ReplicaAction restart(Observation seen) {
     if (++failedDecisions % RESTART_INTERVAL != 0) {
       return Local.WAIT;
     }
-    return isRemoved() ? Local.DELETE : Local.RESTART;
+    return isRemoved(seen) ? Local.DELETE : Local.RESTART;
   }
 
-  private boolean isRemoved() {
+  private boolean mayBeRemoved(ObservedReplica replica, List<String> placement) {
+    // No leader contacts a replica that was removed while its node was down.
+    return !placement.isEmpty() && (isSurplus(placement) || isLeaderless(replica));
+  }
+
+  private boolean isRemoved(Observation seen) {
     // A deposed leader may briefly report a membership from before this replica joined.
-    long appliedIndex = replica.appliedIndex();
-    RaftMembership group = stableGroup();
+    long appliedIndex = seen.replica.appliedIndex();
+    RaftMembership group = seen.group;
     return group != null
         && group.committedIndex() >= appliedIndex
         && !group.voters().contains(selfId);
   }
 
-  private @Nullable RaftMembership stableGroup() {
-    RaftMembership group = replica.queryGroup();
-    return group == null || group.isChanging() ? null : group;
-  }
-
-  private boolean isLeaderless() {
+  private static boolean isLeaderless(ObservedReplica replica) {
     return replica.leaderlessMillis() > LEADERLESS_TIMEOUT_MILLIS;
   }
 
@@ -207,19 +234,9 @@ public final class ReplicaController {
     return !placement.isEmpty() && !placement.contains(selfId);
   }
 
-  private boolean hasSurplusVoters(List<String> placement) {
+  private static boolean hasSurplusVoters(ObservedReplica replica, List<String> placement) {
     List<String> voters = replica.voterIds();
     return !placement.isEmpty() && voters.containsAll(placement) && !placement.containsAll(voters);
-  }
-
-  /** Returns whether each member is the given leader, or serves as its up-to-date follower. */
-  public static boolean areCaughtUp(ObservedReplica leader, List<String> members) {
-    ShardHealth health = leader.shardHealth();
-    Map<String, Long> lags = leader.lagByFollower();
-    return members.stream()
-        .filter(id -> !id.equals(health.leaderId()))
-        .allMatch(
-            id -> health.serves(id) && lags.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES);
   }
 
   /**
@@ -227,7 +244,8 @@ public final class ReplicaController {
    *
    * @throws TimeoutException with the reason, if the work is blocked or has stalled
    */
-  public void checkProgress(List<String> placement) throws TimeoutException {
+  public void checkProgress(ObservedReplica replica, List<String> placement)
+      throws TimeoutException {
     if (previous instanceof Blocked blocked) {
       deadline.reset();
       throw new TimeoutException(blocked.reason());
@@ -236,9 +254,9 @@ public final class ReplicaController {
           replica.receivedBytes() + replica.appliedIndex(),
           "the new replica is not catching up;"
               + " check this node's disk space and its connection to the leader");
-    } else if (replica.leads() && hasSurplusVoters(placement)) {
+    } else if (replica.leads() && hasSurplusVoters(replica, placement)) {
       List<String> awaited =
-          placement.stream().filter(id -> !areCaughtUp(replica, List.of(id))).toList();
+          placement.stream().filter(id -> !replica.areCaughtUp(List.of(id))).toList();
       deadline.check(
           0,
           "the old replica cannot be removed while "

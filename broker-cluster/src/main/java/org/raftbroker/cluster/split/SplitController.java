@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.RaftMembership;
-import org.raftbroker.cluster.replica.ReplicaController;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.message.Layout;
 import org.raftbroker.time.ProgressDeadline;
@@ -22,7 +22,6 @@ public final class SplitController {
   private static final Duration NOTICE = Duration.ofSeconds(2);
 
   private final int shard;
-  private final ObservedReplica replica;
   private final LongSupplier nanoClock;
   private final ProgressDeadline deadline;
   private long notReadyNanos;
@@ -37,33 +36,41 @@ public final class SplitController {
     SPLIT
   }
 
-  public SplitController(int shard, ObservedReplica replica, LongSupplier nanoClock) {
+  public SplitController(int shard, LongSupplier nanoClock) {
     this.shard = shard;
-    this.replica = replica;
     this.nanoClock = nanoClock;
     this.deadline = new ProgressDeadline(nanoClock);
     this.notReadyNanos = nanoClock.getAsLong();
   }
 
-  /** Returns the next action, given the shards that this node knows. */
-  public Action decide(ClusterMap map, Layout layout) {
-    isNext =
-        layout.count() < map.targetShards() && layout.parentOf(layout.count()).number() == shard;
-    if (!isNext || !isSettled(map.placement(shard))) {
+  /** Returns whether this shard splits next, given the shards that this node knows. */
+  public boolean isNext(ClusterMap map, Layout layout) {
+    return layout.count() < map.targetShards() && layout.parentOf(layout.count()).number() == shard;
+  }
+
+  /**
+   * Returns the next action.
+   *
+   * @param group the leader's membership, or null if it is unknown or changing. Needed only on the
+   *     leader of the shard that {@link #isNext}
+   */
+  public Action decide(
+      ClusterMap map, Layout layout, ObservedReplica replica, @Nullable RaftMembership group) {
+    isNext = isNext(map, layout);
+    if (!isNext || group == null || !isSettled(replica, group, map.placement(shard))) {
       notReadyNanos = nanoClock.getAsLong();
       return isNext ? Action.PREPARE : Action.NONE;
     }
     return nanoClock.getAsLong() - notReadyNanos > NOTICE.toNanos() ? Action.SPLIT : Action.PREPARE;
   }
 
-  private boolean isSettled(List<String> placement) {
-    RaftMembership group =
-        replica.leads() && replica.state() == ReplicaState.VOTER ? replica.queryGroup() : null;
-    return group != null
-        && !group.isChanging()
+  private static boolean isSettled(
+      ObservedReplica replica, RaftMembership group, List<String> placement) {
+    return replica.leads()
+        && replica.state() == ReplicaState.VOTER
         && Set.copyOf(group.voters()).equals(Set.copyOf(placement))
         && replica.shardHealth().allVotersHaveSpace()
-        && ReplicaController.areCaughtUp(replica, placement);
+        && replica.areCaughtUp(placement);
   }
 
   /**
@@ -73,8 +80,9 @@ public final class SplitController {
    * @param hasPruned whether some of them were deleted since the last call
    * @throws TimeoutException with the reason, if the split has stalled
    */
-  public void checkProgress(boolean isPruning, boolean hasPruned) throws TimeoutException {
-    if (hasPruned || !replica.leads() || !(isPruning || isNext)) {
+  public void checkProgress(boolean leads, boolean isPruning, boolean hasPruned)
+      throws TimeoutException {
+    if (hasPruned || !leads || !(isPruning || isNext)) {
       deadline.reset();
     } else {
       deadline.check(

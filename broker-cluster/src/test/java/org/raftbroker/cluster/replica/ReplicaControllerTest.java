@@ -21,15 +21,15 @@ final class ReplicaControllerTest {
 
   private final Map<String, Health> followers =
       new HashMap<>(Map.of("n2", HEALTHY, "n3", HEALTHY, "n4", HEALTHY));
-  private final ReplicaController controller = new ReplicaController("n1", new Leader(), () -> 0);
+  private final ReplicaController controller = new ReplicaController("n1", () -> 0);
 
   @Test
   void surplusVotersStayWhileReplicationToARemainingVoterIsPaused() {
     followers.put("n2", NEARLY_FULL);
-    assertThat(controller.decide(List.of("n1", "n2"))).isEqualTo(Local.WAIT);
+    assertThat(decide(List.of("n1", "n2"))).isEqualTo(Local.WAIT);
 
     followers.put("n2", HEALTHY);
-    assertThat(controller.decide(List.of("n1", "n2"))).isInstanceOf(RetainVoters.class);
+    assertThat(decide(List.of("n1", "n2"))).isInstanceOf(RetainVoters.class);
   }
 
   @Test
@@ -37,10 +37,7 @@ final class ReplicaControllerTest {
     followers.put("n2", LOW);
     followers.put("n3", LOW);
 
-    assertThat(
-            Stream.generate(() -> controller.decide(List.of("n2", "n3", "n4")))
-                .limit(30)
-                .distinct())
+    assertThat(Stream.generate(() -> decide(List.of("n2", "n3", "n4"))).limit(30).distinct())
         .containsExactly(Local.WAIT, new TransferLeadership("n4"));
   }
 
@@ -48,75 +45,15 @@ final class ReplicaControllerTest {
     return new Health(0, bytes, 100, bytes < 100, 0, true, false, false);
   }
 
-  private final class Leader implements ObservedReplica {
-    @Override
-    public ReplicaState state() {
-      return ReplicaState.VOTER;
-    }
-
-    @Override
-    public boolean isOnDisk() {
-      return true;
-    }
-
-    @Override
-    public boolean isStarted() {
-      return true;
-    }
-
-    @Override
-    public boolean isReplicating() {
-      return true;
-    }
-
-    @Override
-    public boolean isHeldBack() {
-      return false;
-    }
-
-    @Override
-    public boolean leads() {
-      return true;
-    }
-
-    @Override
-    public long leaderlessMillis() {
-      return 0;
-    }
-
-    @Override
-    public long appliedIndex() {
-      return 0;
-    }
-
-    @Override
-    public long receivedBytes() {
-      return 0;
-    }
-
-    @Override
-    public List<String> voterIds() {
-      return List.of("n1", "n2", "n3", "n4");
-    }
-
-    @Override
-    public Map<String, Long> lagByFollower() {
-      return Map.of("n2", 0L, "n3", 0L, "n4", 0L);
-    }
-
-    @Override
-    public ShardHealth shardHealth() {
-      return new ShardHealth("n1", HEALTHY, 0, followers, voterIds().size());
-    }
-
-    @Override
-    public RaftMembership queryGroup() {
-      return new RaftMembership("n1", voterIds(), false, 0);
-    }
-
-    @Override
-    public OptionalLong queryReplicaBytes(String memberId) {
-      return OptionalLong.empty();
-    }
+  private ReplicaAction decide(List<String> placement) {
+    List<String> voters = List.of("n1", "n2", "n3", "n4");
+    Map<String, Long> lags = Map.of("n2", 0L, "n3", 0L, "n4", 0L);
+    var health = new ShardHealth("n1", HEALTHY, 0, followers, voters.size());
+    var leader =
+        new ObservedReplica(
+            ReplicaState.VOTER, true, true, true, false, true, 0, 0, 0, voters, lags, health);
+    var group = new RaftMembership("n1", voters, false, 0);
+    return controller.decide(
+        new ReplicaController.Observation(leader, placement, group, OptionalLong.empty()));
   }
 }

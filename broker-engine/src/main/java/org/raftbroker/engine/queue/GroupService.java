@@ -278,7 +278,7 @@ public record GroupService(
                             shard < leaders.count()
                                     && leaders
                                         .selfId()
-                                        .equals(leaders.shards().get(shard).leaderId())
+                                        .equals(leaders.shards().get(shard).status().leaderId())
                                 ? repair(shard, afterName)
                                 : completedFuture("")))
             .whenComplete(

@@ -66,14 +66,14 @@ public record LeaderRouter(
     Shard wanted = shards.get(shard);
     // Fall back to a status request. On a node without a local replica, nothing else triggers
     // leader discovery.
-    return wanted.servesLocally() || wanted.leaderId() != null
-        ? wanted.leaderId()
+    return wanted.status().servesLocally() || wanted.status().leaderId() != null
+        ? wanted.status().leaderId()
         : wanted.status().leaderId();
   }
 
   /** Records that a member may no longer be a shard's leader. */
   void suspect(int shard, String memberId) {
-    shards.get(shard).verifyLeader(memberId);
+    shards.get(shard).status().verifyLeader(memberId);
   }
 
   Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {

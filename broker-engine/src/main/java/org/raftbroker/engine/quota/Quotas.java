@@ -149,7 +149,7 @@ public final class Quotas {
     String after = "";
     List<KnownSubject> page;
     do {
-      page = shard.subjects(prefix, after, PAGE).get();
+      page = shard.reads().subjects(prefix, after, PAGE).get();
       for (KnownSubject known : page) {
         after = known.subject().name();
         if (!range.contains(known.subject())) {

@@ -187,7 +187,7 @@ public record RetentionPolicies(
                     task.track(
                         () ->
                             shard < shards.layout().count()
-                                    && selfId.equals(shards.get(shard).leaderId())
+                                    && selfId.equals(shards.get(shard).status().leaderId())
                                 ? repair(shard)
                                 : completedFuture(false)))
             .whenComplete((repaired, failure) -> repairLater(task, shard));

@@ -131,7 +131,7 @@ final class Sweeper {
 
   /** Proposes a sweep of one page of subjects, and returns the delay before the next page. */
   private CompletableFuture<Duration> step() {
-    Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
+    Retention retention = shard.status().leads() ? reader.retention() : Retention.NONE;
     isPaused = retention.isPaused();
     isCollecting = retention.policies().stream().anyMatch(RetentionPolicy::removeSettled);
     if (retention.policies().isEmpty() || retention.isPaused()) {
@@ -174,8 +174,9 @@ final class Sweeper {
    * limits how many subjects fit in an entry.
    */
   private CompletableFuture<Outcome> propose(List<Subject> subjects) {
-    List<Subject> first = subjects.subList(0, shard.subjectsPerEntry(subjects));
-    Tenants tenants = shard.hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;
+    List<Subject> first = subjects.subList(0, shard.writer().subjectsPerEntry(subjects));
+    Tenants tenants =
+        shard.writer().hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;
     List<String> prefixes =
         first.stream()
             .map(tenants::prefixOf)
@@ -183,6 +184,7 @@ final class Sweeper {
             .distinct()
             .toList();
     return shard
+        .writer()
         .propose(Command.applyRetention(first, prefixes))
         .thenComposeAsync(
             outcome -> {
@@ -234,7 +236,7 @@ final class Sweeper {
         RetentionPlan.of(known, policy, reader, reader.archive(), retention, clock.millis());
     if (plan.forgets()
         && retention.risksGlobalFloor(policy.subjects())
-        && !shard.hasLevel(FeatureLevel.ISOLATION)) {
+        && !shard.writer().hasLevel(FeatureLevel.ISOLATION)) {
       return false; // the empty subject keeps its row until the upgrade is finalized
     }
     return plan.forgets()

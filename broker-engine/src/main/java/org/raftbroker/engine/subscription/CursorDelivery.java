@@ -90,7 +90,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound) {
     SubscribedSubject subscribed = subjects.join(subject);
-    if (!subscribed.shard().servesLocally()) {
+    if (!subscribed.shard().status().servesLocally()) {
       subjects.leave(subscribed);
       return CompletableFuture.failedFuture(nothingToFollow(subscribed.shard()));
     }
@@ -282,8 +282,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private void checkSubscriptions() {
     for (Shard shard : shards.all()) {
-      if (!shard.servesRemotely()) {
-        String problem = shard.status().problem();
+      if (!shard.status().servesRemotely()) {
+        String problem = shard.status().replica().problem();
         if (problem != null) {
           endAllOf(shard, problem);
         }
@@ -333,7 +333,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private static void feed(SubscribedSubject subscribed) {
     try {
-      if (!subscribed.shard().servesLocally()) {
+      if (!subscribed.shard().status().servesLocally()) {
         subscribed.endFollowed(nothingToFollow(subscribed.shard()));
       }
       subscribed.feed();
@@ -355,7 +355,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     try {
       subscribed.readHead();
     } catch (RuntimeException e) {
-      if (!subscribed.shard().servesRemotely()) {
+      if (!subscribed.shard().status().servesRemotely()) {
         subscribed.endAll(subscribed.rejection(e));
       }
       return; // the subject will be followed on another node

@@ -127,7 +127,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     synchronized (this) {
       Shard shard = shard();
       boolean isFollowing = feed != null && feedShard == shard.number();
-      if (closed || isFollowing || shard.servesLocally() || !shard.servesRemotely()) {
+      if (closed
+          || isFollowing
+          || shard.status().servesLocally()
+          || !shard.status().servesRemotely()) {
         return;
       }
       if (feed != null) {
@@ -144,7 +147,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    * messages for a moment; the tail ignores duplicates. May read from disk.
    */
   void feed() {
-    if (!shard().servesLocally()) {
+    if (!shard().status().servesLocally()) {
       followRemoteReplica();
       return;
     }
@@ -198,7 +201,7 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   /** Reads the head of this node's replica. May read from disk. */
   void readHead() {
-    raiseHead(shard().localHead(subject));
+    raiseHead(shard().reads().localHead(subject));
   }
 
   /**
@@ -212,6 +215,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
+        .reads()
         .read(subject, fromId, maxBytes, known)
         .thenApply(
             run -> {
@@ -228,6 +232,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     // An up-to-date replica is required to start at the next new message or at a timestamp.
     boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
     return shard()
+        .reads()
         .bounds(subject, upToDate)
         .thenCompose(
             bounds ->
@@ -253,7 +258,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   private CompletableFuture<Long> firstId(Start start, SubjectBounds bounds) {
     raiseHead(bounds.head());
     if (start instanceof Start.FromTime from) {
-      return shard().firstIdAtOrAfter(subject, from.millis());
+      return shard().reads().firstIdAtOrAfter(subject, from.millis());
     }
     if (start instanceof Start.New) {
       return CompletableFuture.completedFuture(bounds.head() + 1);

@@ -10,6 +10,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.FairLimiter;
 
 /**
@@ -249,8 +250,14 @@ public final class Subscription {
 
   /** Runs on a read thread. Reads the local store, or waits for the archive or another node. */
   private void readFromSource(FairLimiter.Permit here, long fromId, int maxBytes) {
-    if (subject.shard().isStoredLocally(subject.subject, fromId)) {
-      readRun(here, fromId, maxBytes);
+    try {
+      if (subject.shard().reads().isStoredLocally(subject.subject, fromId)) {
+        readRun(here, fromId, maxBytes);
+        return;
+      }
+    } catch (StoreException e) {
+      BrokerException rejection = subject.rejection(e);
+      handOver(here, () -> end(rejection));
       return;
     }
     here.release();

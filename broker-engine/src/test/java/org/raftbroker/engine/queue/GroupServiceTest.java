@@ -100,6 +100,10 @@ final class GroupServiceTest {
   private static void store(TestShard leader, List<Group> groups) {
     groups.forEach(
         group ->
-            leader.shard.propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group)).join());
+            leader
+                .shard
+                .writer()
+                .propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group))
+                .join());
   }
 }

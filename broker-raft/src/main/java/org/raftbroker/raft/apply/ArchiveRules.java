@@ -1,6 +1,5 @@
 package org.raftbroker.raft.apply;
 
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogAdoptSubjects;
 import org.raftbroker.proto.log.LogEvict;
@@ -16,6 +15,7 @@ import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.ShardPhase;
 import org.raftbroker.storage.SubjectState;
 
 /** Opens the archive, imports its subjects and records the archiver's progress for one entry. */
@@ -87,12 +87,8 @@ final class ArchiveRules {
     }
   }
 
-  /**
-   * Returns whether the shard has been running without an archive. A shard that is created with an
-   * archive initializes the archive while still at feature level 1.
-   */
   private boolean isEmbedded() {
-    return !edits.backlog.isOpen() && edits.view.level() >= FeatureLevel.ISOLATION;
+    return ShardPhase.of(edits.backlog.state(), edits.view.level()) == ShardPhase.EMBEDDED;
   }
 
   /**

@@ -135,7 +135,7 @@ final class Evictor {
   }
 
   private long budgetBytes() {
-    return shard.publishError() != null
+    return shard.admission().publishError() != null
         ? 0
         : context.localBudgetBytes().applyAsLong(shard.number()) / shard.range().modulus();
   }

@@ -27,7 +27,7 @@ record Proposals(ReplicatedShard shard, Waiter waiter) {
     try {
       waiter.await(
           CompletableFuture.allOf(
-              commands.stream().map(shard::propose).toArray(CompletableFuture[]::new)),
+              commands.stream().map(shard.writer()::propose).toArray(CompletableFuture[]::new)),
           TIMEOUT);
     } catch (ExecutionException e) {
       throw new NotProposedException(e.getCause());

@@ -146,7 +146,9 @@ final class ShardArchiver {
     if (!state.open()) {
       return open();
     }
-    if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
+    if (state.archivedIndex() < 0
+        && !isTiered()
+        && shard.writer().isRaisingTo(FeatureLevel.ISOLATION)) {
       // Postpone archiving until this new cluster has raised its feature level. At the higher
       // level, nodes keep their local copies of archived messages.
       return StepResult.IDLE;
@@ -164,7 +166,7 @@ final class ShardArchiver {
 
   private StepResult open() throws InterruptedException {
     ShardOpening opening = new ShardOpening(shard, context);
-    if (shard.awaitsArchiveInitialization()) {
+    if (shard.admission().awaitsArchiveInitialization()) {
       opening.open();
     } else if (context.ownership().isEnabledEverywhere()) {
       opening.enable();

@@ -96,7 +96,7 @@ public final class ShardTier {
   }
 
   private StepResult resynchronize() throws InterruptedException {
-    LostRange found = shard.takeLoss();
+    LostRange found = shard.local().takeLoss();
     if (found != null) {
       readLoss = found;
       readLossNanos = context.nanoTime();
@@ -140,7 +140,7 @@ public final class ShardTier {
   }
 
   private @Nullable Term currentTerm() {
-    OptionalLong number = shard.leadingTerm();
+    OptionalLong number = shard.status().leadingTerm();
     if (number.isEmpty()
         || isDrill()
         || (shard.reader().archive().open() && !context.mayWrite().test(shard.number()))) {

@@ -2,15 +2,30 @@ package org.raftbroker.raft.control;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.ReplicaAction;
+import org.raftbroker.cluster.replica.ReplicaState;
 
-/** The operations of the drivers on a local replica. Only the lifecycle steps may block. */
-public interface ControlledReplica extends ObservedReplica {
+/**
+ * The operations of the drivers on a local replica. Only {@link #observe} and the lifecycle steps
+ * may block.
+ */
+public interface ControlledReplica {
   int number();
+
+  ReplicaState state();
+
+  ObservedReplica observe();
+
+  /** Returns the index of the last entry in the store, or -1 if there is none. */
+  long appliedIndex();
+
+  /** Returns the voters that this replica knows, sorted by ID. */
+  List<String> voterIds();
 
   /** Executes a lifecycle step. One thread at a time may call this method. */
   void execute(ReplicaAction.Local step) throws IOException;

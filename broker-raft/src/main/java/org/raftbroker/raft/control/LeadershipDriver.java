@@ -42,6 +42,7 @@ public final class LeadershipDriver {
   private static final long MAX_TRANSFER_SECONDS = 5;
 
   private final ControlledReplica replica;
+  private final Voters voters;
   private final Function<String, CompletableFuture<?>> ping;
   private final Supplier<CompletableFuture<?>> emptyEntry;
   private final LongSupplier nanoClock;
@@ -67,12 +68,14 @@ public final class LeadershipDriver {
    */
   public LeadershipDriver(
       ControlledReplica replica,
+      Voters voters,
       Function<String, CompletableFuture<?>> ping,
       Supplier<CompletableFuture<?>> emptyEntry,
       BooleanSupplier isPreferred,
       Executor handOvers,
       LongSupplier nanoClock) {
     this.replica = replica;
+    this.voters = voters;
     this.ping = ping;
     this.emptyEntry = emptyEntry;
     this.nanoClock = nanoClock;
@@ -130,7 +133,7 @@ public final class LeadershipDriver {
 
   /** Calls the leader on both its Raft port and its gRPC port. */
   private boolean reachesLeader() {
-    RaftMembership group = replica.queryGroup();
+    RaftMembership group = voters.describe();
     return group != null && reaches(group.leaderId());
   }
 

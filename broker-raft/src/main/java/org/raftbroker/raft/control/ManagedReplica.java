@@ -1,19 +1,16 @@
 package org.raftbroker.raft.control;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.leadership.ShardHealth;
-import org.raftbroker.cluster.replica.RaftMembership;
+import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.ReplicaAction;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.message.BrokerException;
@@ -28,7 +25,6 @@ import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.Quarantine;
 import org.raftbroker.raft.replica.ReplicaFiles;
 import org.raftbroker.raft.replica.ReplicaHealth;
-import org.raftbroker.raft.replica.ReplicaProblem;
 import org.raftbroker.raft.replica.Scrubber;
 import org.raftbroker.raft.replica.StoreDirectory;
 import org.raftbroker.raft.retention.ExpiryTask;
@@ -37,13 +33,14 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.GuardedReader;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The lifecycle of the local replica of a shard, which may be absent. The Raft adapter's subclass
- * provides the log and the state machine. Thread-safe, except that only one thread at a time may
- * start, move or delete the replica.
+ * Starts, rebuilds and deletes the local replica of a shard, whose state is in a {@link
+ * ReplicaLifecycle}. The Raft adapter's subclass provides the log and the state machine.
+ * Thread-safe, except that only one thread at a time may start, move or delete the replica.
  */
 public abstract class ManagedReplica
     implements ControlledReplica,
@@ -53,27 +50,23 @@ public abstract class ManagedReplica
         BackupReplica {
   private static final Logger logger = LoggerFactory.getLogger(ManagedReplica.class);
 
-  public final int number;
-  public final RocksStores stores;
-  public final StoreDirectory home;
-  public final ReplicaProblem problem;
-  public final GuardedReader reader;
-  public final ReplicaHealth health;
-  public final ReplicaCloner splits;
-  public final ExpiryTask removal = new ExpiryTask();
+  private final int number;
+  private final RocksStores stores;
+  private final StoreDirectory home;
+  private final ReplicaLifecycle lifecycle;
+  private final GuardedReader reader;
+  private final ReplicaHealth health;
+  private final ReplicaCloner splits;
+  private final ExpiryTask expiry = new ExpiryTask();
   protected final DataDirectory data;
   protected final Path logDirectory;
   private final RaftMember raft;
-  final Voters voters;
+  private final Voters voters;
   private final ReplicaFiles files;
-  private final Quarantine quarantine;
   private final BootstrapRecord bootstrap;
   private final LogReaders logReaders = new LogReaders();
 
   protected volatile @Nullable ApplyListener listener;
-
-  // The catch-up marker. Non-null while the replica is a learner and cannot serve requests yet.
-  private volatile Quarantine.@Nullable Mark arrival;
 
   /**
    * The resources that all replicas of a node share.
@@ -85,6 +78,7 @@ public abstract class ManagedReplica
       DataDirectory data,
       RocksStores stores,
       ReplicaCloner splits,
+      Scheduler timer,
       long stallMillis) {}
 
   @SuppressWarnings(
@@ -100,14 +94,14 @@ public abstract class ManagedReplica
     this.home = data.store(number);
     this.logDirectory = data.raft().resolve(logName);
     this.files = new ReplicaFiles(data, number, logDirectory);
-    this.problem = new ReplicaProblem(number);
-    this.quarantine = data.quarantine(number);
-    this.reader = new GuardedReader(number, problem::text, this::damaged);
+    this.lifecycle = new ReplicaLifecycle(number, data.quarantine(number));
+    this.reader = new GuardedReader(number, this::problem, this::damaged);
     this.health =
         new ReplicaHealth(
             host.selfId,
             this,
             data.diskMonitor(),
+            host.timer::nanoTime,
             host.stallMillis,
             LeadershipController.PERIOD_MILLIS);
   }
@@ -138,63 +132,51 @@ public abstract class ManagedReplica
   /** Reclaims some of the space that deleted messages occupy in the store. */
   protected abstract void compactStore();
 
+  /** Returns whether the replica is the leader and accepts entries. */
+  public abstract boolean leads();
+
+  /** Returns for how long the replica has known no leader. */
+  public abstract long leaderlessMillis();
+
   @Override
   public ReplicaState state() {
-    Quarantine.Mark mark;
-    try {
-      mark = quarantine.mark();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    // Check this first, because it ends only after the replica has started.
+    boolean isPending = splits.isAboutToClone(number) || isBootstrapping();
+    ReplicaState state = lifecycle.status().state();
+    if (state == ReplicaState.VOTER && raft.isClosed()) {
+      return ReplicaState.FAILED; // Ratis does not report that it has closed a group
     }
-    if (mark != null) {
-      return switch (mark.step()) {
-        case FOUND -> ReplicaState.QUARANTINED;
-        case LEFT -> ReplicaState.DEMOTED;
-        case REJOINING -> ReplicaState.LEARNER;
-      };
-    }
-    if (isOutOfService()) {
-      return ReplicaState.FAILED;
-    }
-    if (splits.isAboutToClone(number) || isBootstrapping()) {
-      return ReplicaState.PENDING;
-    }
-    return isPresent() ? ReplicaState.VOTER : ReplicaState.ABSENT;
+    return isPending && (state == ReplicaState.ABSENT || state == ReplicaState.VOTER)
+        ? ReplicaState.PENDING
+        : state;
+  }
+
+  @Override
+  public ObservedReplica observe() {
+    ReplicaState state = state();
+    return new ObservedReplica(
+        state,
+        isOnDisk(),
+        isStarted(),
+        raft.isRunning(),
+        health.isHeldBack(),
+        leads(),
+        leaderlessMillis(),
+        appliedIndex(),
+        state.isRebuilding() ? files.logBytes() : 0,
+        voterIds(),
+        isLeader() ? raft.lagByFollower() : Map.of(),
+        health.shard());
+  }
+
+  /** Returns why the replica is out of service, or null if it is in service. */
+  public @Nullable String problem() {
+    return lifecycle.status().problem();
   }
 
   @Override
   public boolean isStarted() {
     return raft.exists() && !isOutOfService();
-  }
-
-  @Override
-  public boolean isReplicating() {
-    return raft.isRunning();
-  }
-
-  @Override
-  public boolean isHeldBack() {
-    return health.isHeldBack();
-  }
-
-  @Override
-  public Map<String, Long> lagByFollower() {
-    return raft.lagByFollower();
-  }
-
-  @Override
-  public ShardHealth shardHealth() {
-    return health.shard();
-  }
-
-  @Override
-  public @Nullable RaftMembership queryGroup() {
-    return voters.describe();
-  }
-
-  @Override
-  public OptionalLong queryReplicaBytes(String memberId) {
-    return voters.replicaBytes(memberId);
   }
 
   /** Sets the apply listener to use once a replica exists. */
@@ -212,13 +194,8 @@ public abstract class ManagedReplica
       if (isBootstrapping() && Files.exists(data.staged(number))) {
         files.takeStaged();
       }
-      Quarantine.Mark mark = quarantine.mark();
-      if (mark != null) {
-        arrival = mark;
-        if (!mark.isNew()) {
-          problem.report(String.valueOf(rebuilding()), null);
-        }
-      } else if (isOnDisk() || bootstrap.pending().contains(number)) {
+      if (!lifecycle.resumeRebuild() && (isOnDisk() || isBootstrapping())) {
+        lifecycle.startVoter();
         // Start with the initial voters. Any later membership change in the log overrides them.
         startGroup(bootstrap.firstVoters(number));
         bootstrap.started(number);
@@ -230,7 +207,7 @@ public abstract class ManagedReplica
     }
   }
 
-  @Override
+  /** Returns whether the replica has any files. */
   public boolean isOnDisk() {
     return files.exist();
   }
@@ -242,17 +219,17 @@ public abstract class ManagedReplica
 
   /** Returns whether this node has a replica, including a corrupt replica or a learner. */
   public boolean isPresent() {
-    return arrival != null || problem.text() != null || raft.exists();
+    return lifecycle.status().state() != ReplicaState.ABSENT;
   }
 
   /** Returns whether the replica is a learner that needs a full copy of the data. */
   public boolean isLearner() {
-    return arrival != null;
+    return lifecycle.status().awaitsCopy();
   }
 
   /** Returns whether the replica has failed or has been closed by Ratis after an error. */
   boolean isOutOfService() {
-    return problem.text() != null || raft.isClosed();
+    return problem() != null || raft.isClosed();
   }
 
   /** Returns whether the replica is intact but has not yet applied the split of the given range. */
@@ -282,8 +259,8 @@ public abstract class ManagedReplica
     switch (step) {
       case WAIT -> {}
       case CREATE -> create();
-      case START_OVER -> advanceTo(Quarantine.Step.FOUND);
-      case DEMOTE -> advanceTo(Quarantine.Step.LEFT);
+      case START_OVER -> lifecycle.advanceTo(Quarantine.Step.FOUND);
+      case DEMOTE -> lifecycle.advanceTo(Quarantine.Step.LEFT);
       case DISCARD_FILES -> discardFiles();
       case START_LEARNER -> startLearner();
       case RESTART -> restart();
@@ -292,47 +269,23 @@ public abstract class ManagedReplica
     }
   }
 
-  /** Starts adding a new, empty replica on this node. */
   private void create() throws IOException {
-    if (!splits.skipCloning(number)) {
-      return;
+    if (splits.skipCloning(number)) {
+      lifecycle.create();
     }
-    Quarantine.Mark mark = new Quarantine.Mark(Quarantine.Step.FOUND, "it is new here", true);
-    quarantine.set(mark);
-    arrival = mark;
-    logger.atInfo().addKeyValue("shard", number).log("adding a new replica on this node");
   }
 
   @Override
   public void promoteAt(long index, Duration timeout) throws IOException {
-    // Corruption may have been found during the catch-up.
-    if (awaitApplied(index, timeout.toMillis()) && state() == ReplicaState.LEARNER) {
-      quarantine.lift();
-      arrival = null;
+    if (awaitApplied(index, timeout.toMillis()) && lifecycle.promote()) {
       reportServingState();
-      logger.atInfo().addKeyValue("shard", number).log("replica has caught up and is a voter");
     }
-  }
-
-  /** Durably records the progress of a rebuild. */
-  private void advanceTo(Quarantine.Step step) throws IOException {
-    Quarantine.Mark before = mark();
-    quarantine.set(new Quarantine.Mark(step, before.why(), before.isNew()));
-    logger
-        .atInfo()
-        .addKeyValue("shard", number)
-        .addKeyValue("step", step)
-        .log("replica is joining its group");
   }
 
   /** Empties a replica that is not a voter. Corrupt files are preserved for analysis. */
   private void discardFiles() throws IOException {
-    setAsideFiles(mark().isNew() ? null : quarantine.keptFiles());
-    advanceTo(Quarantine.Step.REJOINING);
-  }
-
-  private Quarantine.Mark mark() throws IOException {
-    return Objects.requireNonNull(quarantine.mark(), "the replica is not being rebuilt");
+    setAsideFiles(lifecycle.rebuildReason() == null ? null : data.quarantine(number).keptFiles());
+    lifecycle.advanceTo(Quarantine.Step.REJOINING);
   }
 
   @Override
@@ -345,23 +298,11 @@ public abstract class ManagedReplica
 
   /** Deletes a replica that is no longer placed on this node and is not a voter. */
   private void delete() throws IOException {
-    // Write the marker first, so that files left by a crash are not mistaken for a corrupt replica.
-    Quarantine.Mark mark =
-        new Quarantine.Mark(Quarantine.Step.REJOINING, "it is not wanted here", true);
-    quarantine.set(mark);
-    arrival = mark;
+    lifecycle.beginDeletion();
     reportServingState();
     setAsideFiles(null);
     forgetStateMachine();
-    problem.clear();
-    quarantine.lift();
-    arrival = null;
-    logger.atInfo().addKeyValue("shard", number).log("replica deleted; other nodes host the shard");
-  }
-
-  @Override
-  public long receivedBytes() {
-    return files.logBytes();
+    lifecycle.endDeletion();
   }
 
   @Override
@@ -388,19 +329,13 @@ public abstract class ManagedReplica
 
   /** Takes the replica out of service after a fatal error. Thread-safe. */
   public void outOfService(String what, Throwable cause) {
-    problem.report(what, cause);
+    lifecycle.fail(what, cause);
     reportServingState();
     if (!isDamage(cause)) {
       return;
     }
     try {
-      Quarantine.Mark mark = quarantine.mark();
-      // The data sent to a learner can also be corrupt, in which case the catch-up starts over.
-      if (mark == null || mark.step() == Quarantine.Step.REJOINING) {
-        boolean isNew = mark != null && mark.isNew();
-        quarantine.set(
-            new Quarantine.Mark(Quarantine.Step.FOUND, String.valueOf(problem.text()), isNew));
-      }
+      lifecycle.quarantine();
     } catch (IOException e) {
       logger
           .atError()
@@ -425,8 +360,7 @@ public abstract class ManagedReplica
    */
   private void startLearner() throws IOException {
     removeGroup();
-    arrival = mark();
-    problem.clear();
+    lifecycle.startLearner();
     try {
       startGroup(List.of());
     } catch (IOException | RuntimeException e) {
@@ -438,7 +372,7 @@ public abstract class ManagedReplica
 
   /** Restarts the replica after a possibly transient failure, such as a full disk. */
   private void restart() {
-    if (problem.text() == null) {
+    if (problem() == null) {
       logger
           .atWarn()
           .addKeyValue("shard", number)
@@ -449,7 +383,7 @@ public abstract class ManagedReplica
       return;
     }
     removeGroup();
-    problem.clear();
+    lifecycle.reset();
     start(observer);
   }
 
@@ -468,7 +402,7 @@ public abstract class ManagedReplica
    */
   @Override
   public boolean isIntact() {
-    return reader.store() != null && problem.text() == null && arrival == null;
+    return reader.store() != null && lifecycle.status().state() == ReplicaState.VOTER;
   }
 
   @Override
@@ -493,24 +427,11 @@ public abstract class ManagedReplica
 
   protected @Nullable String lagReason() {
     String impairment = health.impairment();
-    return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
-  }
-
-  /**
-   * Returns the reason why the replica is being rebuilt and cannot vote, or null if it is not being
-   * rebuilt.
-   */
-  private @Nullable String rebuilding() {
-    Quarantine.Mark mark = arrival;
-    return mark == null || mark.isNew()
-        ? null
-        : String.format(
-            "shard %s is being rebuilt from other nodes because it was corrupt: %s",
-            number, mark.why());
+    return impairment == null ? lifecycle.rebuildReason() : "shard " + number + " " + impairment;
   }
 
   protected @Nullable String outOfServiceReason() {
-    String why = problem.text();
+    String why = problem();
     return why == null && raft.isClosed() ? "shard " + number + " was closed after an error" : why;
   }
 
@@ -542,5 +463,21 @@ public abstract class ManagedReplica
   @Override
   public LogReaders logReaders() {
     return logReaders;
+  }
+
+  public GuardedReader reader() {
+    return reader;
+  }
+
+  public ReplicaHealth health() {
+    return health;
+  }
+
+  public Voters voters() {
+    return voters;
+  }
+
+  public ExpiryTask expiry() {
+    return expiry;
   }
 }

@@ -3,6 +3,7 @@ package org.raftbroker.raft.control;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -10,6 +11,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.replica.ObservedReplica;
+import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.replica.ReplicaAction;
 import org.raftbroker.cluster.replica.ReplicaAction.CatchUp;
 import org.raftbroker.cluster.replica.ReplicaAction.Join;
@@ -17,6 +20,7 @@ import org.raftbroker.cluster.replica.ReplicaAction.Local;
 import org.raftbroker.cluster.replica.ReplicaAction.RetainVoters;
 import org.raftbroker.cluster.replica.ReplicaAction.TransferLeadership;
 import org.raftbroker.cluster.replica.ReplicaController;
+import org.raftbroker.cluster.replica.ReplicaController.Observation;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.time.BackgroundTask;
 import org.slf4j.Logger;
@@ -53,7 +57,7 @@ public final class ReplicaDriver {
       LongSupplier nanoClock) {
     this.selfId = selfId;
     this.replica = replica;
-    this.controller = new ReplicaController(selfId, replica, nanoClock);
+    this.controller = new ReplicaController(selfId, nanoClock);
     this.voters = voters;
     this.map = map;
     this.task = task;
@@ -76,7 +80,7 @@ public final class ReplicaDriver {
       boolean continues = true;
       for (int done = 0; continues && done < MAX_ACTIONS_PER_ROUND; done++) {
         continues =
-            execute(controller.decide(placement())) && !Thread.currentThread().isInterrupted();
+            execute(controller.decide(observe())) && !Thread.currentThread().isInterrupted();
       }
     } catch (IOException e) {
       if (!replica.state().isRebuilding()) {
@@ -86,10 +90,22 @@ public final class ReplicaDriver {
       lastError = " (" + e.getMessage() + ")";
     }
     try {
-      controller.checkProgress(placement());
+      ObservedReplica after = replica.observe();
+      controller.checkProgress(after, placement(after));
     } catch (TimeoutException e) {
       throw new TimeoutException(e.getMessage() + lastError);
     }
+  }
+
+  private Observation observe() {
+    ObservedReplica local = replica.observe();
+    List<String> placement = placement(local);
+    RaftMembership group = controller.needsGroup(local, placement) ? voters.describeStable() : null;
+    OptionalLong copyBytes =
+        group != null && ReplicaController.needsCopySize(local)
+            ? voters.replicaBytes(group.leaderId())
+            : OptionalLong.empty();
+    return new Observation(local, placement, group, copyBytes);
   }
 
   /** Executes an action, and returns whether the next action can follow immediately. */
@@ -117,8 +133,8 @@ public final class ReplicaDriver {
     return false;
   }
 
-  private List<String> placement() {
+  private List<String> placement(ObservedReplica observed) {
     ClusterMap known = map.get();
-    return known == null ? List.of() : known.safePlacement(replica.number(), replica.voterIds());
+    return known == null ? List.of() : known.safePlacement(replica.number(), observed.voterIds());
   }
 }

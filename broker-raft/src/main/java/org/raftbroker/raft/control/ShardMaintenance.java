@@ -117,17 +117,18 @@ public final class ShardMaintenance implements AutoCloseable {
                   shard,
                   new LeadershipDriver(
                       replica,
+                      replica.voters(),
                       member -> shared.peers().replica(member, shard.number()).raftState(),
-                      shard::writeEmptyEntry,
+                      shard.writer()::writeEmptyEntry,
                       () -> isPreferred(replica),
                       handOvers,
                       shared.timer()::nanoTime),
-                  new MaxAgeTask(shard, shared.clockMillis()),
-                  new SplitDriver(replica, new Splitter(shard, shards)),
+                  new MaxAgeTask(shard, shared.timer(), shared.clockMillis()),
+                  new SplitDriver(replica, new Splitter(shard, shards), shared.timer()::nanoTime),
                   new ReplicaDriver(
                       shared.selfId(),
                       replica,
-                      replica.voters,
+                      replica.voters(),
                       wanted,
                       shared
                           .timer()
@@ -206,19 +207,19 @@ public final class ShardMaintenance implements AutoCloseable {
     try {
       parts.leadership.check();
     } finally {
-      parts.shard.probeLeader();
+      parts.shard.status().probeLeader();
     }
   }
 
   private boolean isPreferred(ManagedReplica replica) {
     return asksForLeadership.getAsBoolean()
         && LeadershipController.isPreferred(
-            shared.selfId(), replica.number, placement(replica), replica.voterIds());
+            shared.selfId(), replica.number(), placement(replica), replica.voterIds());
   }
 
   private List<String> placement(ManagedReplica replica) {
     ClusterMap map = wanted.get();
-    return map == null ? List.of() : map.placement(replica.number);
+    return map == null ? List.of() : map.placement(replica.number());
   }
 
   private static Step once(Work work) {
@@ -246,7 +247,7 @@ public final class ShardMaintenance implements AutoCloseable {
 
   private boolean remove(Parts parts)
       throws InterruptedException, ExecutionException, TimeoutException {
-    return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
+    return parts.replica.expiry().removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 
   /** Runs a task's steps round-robin across the shards until no shard has work left. */

@@ -3,10 +3,13 @@ package org.raftbroker.raft.control;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.split.SplitController;
 import org.raftbroker.cluster.split.SplitController.Action;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.Splitter;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
@@ -21,28 +24,38 @@ final class SplitDriver {
   private final Splitter splitter;
   private final SplitController controller;
 
-  SplitDriver(ManagedReplica replica, Splitter splitter) {
+  SplitDriver(ManagedReplica replica, Splitter splitter, LongSupplier nanoClock) {
     this.replica = replica;
     this.splitter = splitter;
-    this.controller = new SplitController(replica.number, replica, System::nanoTime);
+    this.controller = new SplitController(replica.number(), nanoClock);
   }
 
   /** Runs the next step of a split, and returns whether more work can be done immediately. */
   boolean step(@Nullable ClusterMap map)
       throws InterruptedException, ExecutionException, TimeoutException {
-    Action action = map == null ? Action.NONE : controller.decide(map, splitter.shards().layout());
+    Action action = map == null ? Action.NONE : decide(map);
     RocksShardStore store = replica.store();
     if (action != Action.NONE && store != null) {
       store.flushIfWorthwhile();
     }
     if (action == Action.SPLIT && map != null) {
       splitter
-          .splitIfNext(map.targetShards(), replica.voters.addresses(map.placement(replica.number)))
+          .splitIfNext(
+              map.targetShards(), replica.voters().addresses(map.placement(replica.number())))
           .get(ENTRY_SECONDS, TimeUnit.SECONDS);
     }
     boolean hasPruned = splitter.pruneSome().get(ENTRY_SECONDS, TimeUnit.SECONDS);
     controller.checkProgress(
-        splitter.shard().leads() && replica.reader.split().isPruning(), hasPruned);
+        replica.leads(),
+        splitter.shard().status().leads() && replica.reader().split().isPruning(),
+        hasPruned);
     return hasPruned;
+  }
+
+  private Action decide(ClusterMap map) {
+    Layout layout = splitter.shards().layout();
+    boolean needsGroup = replica.leads() && controller.isNext(map, layout);
+    RaftMembership group = needsGroup ? replica.voters().describeStable() : null;
+    return controller.decide(map, layout, replica.observe(), group);
   }
 }

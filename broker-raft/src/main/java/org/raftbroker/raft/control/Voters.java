@@ -15,6 +15,12 @@ public interface Voters {
   /** Queries the members in turn until the leader responds. Returns null if no leader responds. */
   @Nullable RaftMembership describe();
 
+  /** Like {@link #describe}, but also returns null during a membership change. */
+  default @Nullable RaftMembership describeStable() {
+    RaftMembership group = describe();
+    return group == null || group.isChanging() ? null : group;
+  }
+
   /**
    * Returns the disk space that a copy of a member's replica needs; empty if the member does not
    * respond.

@@ -62,7 +62,7 @@ final class LogCompaction {
    * previous compaction replaced.
    */
   void compactStore() {
-    RocksShardStore store = replica.reader.store();
+    RocksShardStore store = replica.reader().store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
       return;
     }
@@ -116,7 +116,7 @@ final class LogCompaction {
       long tolerated =
           disk.isLow()
               ? MIN_BYTES_IF_LOW
-              : Math.max(MIN_BYTES, replica.reader.extent().diskBytes() / STORE_PER_PINNED);
+              : Math.max(MIN_BYTES, replica.reader().extent().diskBytes() / STORE_PER_PINNED);
       if (machine.pinnedBytes() >= tolerated) {
         holdsGarbage = true;
       }
@@ -139,8 +139,8 @@ final class LogCompaction {
   }
 
   private long followerLag() {
-    return replica.lagByFollower().entrySet().stream()
-        .filter(lag -> !replica.health.holdsBack(lag.getKey()))
+    return replica.group.lagByFollower().entrySet().stream()
+        .filter(lag -> !replica.health().holdsBack(lag.getKey()))
         .mapToLong(Map.Entry::getValue)
         .max()
         .orElse(0);
@@ -151,7 +151,7 @@ final class LogCompaction {
     try {
       machine.snapshot();
     } catch (StoreException e) {
-      stopIfBroken(replica.reader.store(), e);
+      stopIfBroken(replica.reader().store(), e);
       throw e;
     }
     if (heldGarbage) {
@@ -169,7 +169,7 @@ final class LogCompaction {
    * that tails the log may exceed the size of the store.
    */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
-    long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
+    long storeBytes = Math.max(MIN_BYTES, replica.reader().extent().diskBytes());
     long byBytes =
         replica.logFiles.firstWithin(
             snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));

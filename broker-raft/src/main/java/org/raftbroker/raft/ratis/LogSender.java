@@ -117,7 +117,7 @@ final class LogSender extends LogAppenderBase {
   }
 
   private ReplicaHealth health() {
-    return stateMachine().replica.health;
+    return stateMachine().replica.health();
   }
 
   /**

@@ -133,6 +133,6 @@ final class RatisLog implements ReplicatedLog {
 
   @Override
   public @Nullable String problem() {
-    return replica.problem.text();
+    return replica.problem();
   }
 }

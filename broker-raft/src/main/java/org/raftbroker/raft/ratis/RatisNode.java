@@ -156,7 +156,8 @@ public final class RatisNode implements AutoCloseable {
     this.firstElection = new FirstElection(settings.selfId, otherNodes);
     this.splits =
         new ReplicaCloner(data, stores, new RatisLogFormat(), settings.selfId, new OwnShards());
-    var host = new ManagedReplica.Host(settings.selfId, data, stores, splits, shared.stallMillis());
+    var host =
+        new ManagedReplica.Host(settings.selfId, data, stores, splits, timer, shared.stallMillis());
     this.shards =
         new ReplicatedShards(
             layout,
@@ -170,7 +171,7 @@ public final class RatisNode implements AutoCloseable {
               RatisReplica replica = new RatisReplica(host, group, voters, stampMillis, responses);
               replicas.add(replica);
               replicaByGroup.put(group.id, replica);
-              return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
+              return new ReplicatedShard(number, replica.log, replica.reader(), replica, shared);
             });
 
     this.maintenance =
@@ -268,7 +269,7 @@ public final class RatisNode implements AutoCloseable {
     ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
     RatisReplica replica = replicas.get(shard.number());
     return request.hasLeader()
-        ? replica.health.response(request, shard.reachesLeader()).toBuilder()
+        ? replica.health().response(request, shard.status().reachesLeader()).toBuilder()
             .setIncomingBytes(snapshots.reservedByOthers(replica.group.id))
             .build()
         : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
@@ -277,7 +278,7 @@ public final class RatisNode implements AutoCloseable {
   private RaftServer newServer(Settings settings, RaftProperties properties) throws IOException {
     CatchUpThrottle pace = new CatchUpThrottle(settings.raft.catchUpBytesPerSecond());
     var snapshots =
-        new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, System::nanoTime);
+        new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, timer::nanoTime);
     RaftTransport.Settings transport =
         new RaftTransport.Settings(
             new InetSocketAddress(settings.bindHost, settings.bindPort),
@@ -431,8 +432,8 @@ public final class RatisNode implements AutoCloseable {
    * @return null if a membership change is in progress or the voters cannot be determined
    */
   public @Nullable Set<String> settledVoters(int shard) {
-    RaftMembership group = replicas.get(shard).queryGroup();
-    return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
+    RaftMembership group = replicas.get(shard).voters().describeStable();
+    return group == null ? null : Set.copyOf(group.voters());
   }
 
   /**
@@ -466,13 +467,13 @@ public final class RatisNode implements AutoCloseable {
 
   /** Returns the per-node budget for local copies of archived messages among a shard's voters. */
   public long localCopyBytes(int shard) {
-    return replicas.get(shard).shardHealth().localCopyBytes();
+    return replicas.get(shard).health().shard().localCopyBytes();
   }
 
   public ForwardedSubmissions forwardedSubmissions() {
     return (shard, submissions) ->
         shard >= 0 && shard < shards.all().size()
-            ? shards.all().get(shard).submit(submissions)
+            ? shards.all().get(shard).writer().submitForwarded(submissions)
             : CompletableFuture.failedFuture(
                 new IllegalArgumentException("unknown shard " + shard));
   }
@@ -491,7 +492,9 @@ public final class RatisNode implements AutoCloseable {
   public void drain(Duration timeout) {
     try {
       CompletableFuture.allOf(
-              shards.all().stream().map(ReplicatedShard::close).toArray(CompletableFuture[]::new))
+              shards.all().stream()
+                  .map(shard -> shard.writer().close())
+                  .toArray(CompletableFuture[]::new))
           .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {
       log.atWarn().setCause(e).log("publishes were still in progress at the shutdown timeout");

@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
 final class RatisReplica extends ManagedReplica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
 
+  final Host host;
   final RaftGroupHandle group;
   private final PeerCalls calls;
   final RatisLog log;
@@ -46,11 +47,12 @@ final class RatisReplica extends ManagedReplica {
       LongSupplier stampMillis,
       Executor responses) {
     super(host, group.shard, group, voters, group.id.getUuid().toString());
+    this.host = host;
     this.group = group;
     this.calls = voters.calls();
     this.progress = new Progress(responses);
     this.log = new RatisLog(this, stampMillis, responses);
-    this.term = new TermRecord(data.termFile(number));
+    this.term = new TermRecord(data.termFile(number()));
     this.logFiles = new LogFiles(logDirectory);
     this.compaction = new LogCompaction(this, data.diskMonitor());
   }
@@ -71,7 +73,7 @@ final class RatisReplica extends ManagedReplica {
     if (Files.exists(logDirectory)) {
       term.restore(
           logDirectory, logFiles.repair(SnapshotDirectory.latestIndex(logDirectory.resolve("sm"))));
-    } else if (Files.exists(home.root())) {
+    } else if (Files.exists(data.store(number()).root())) {
       // Refuse to start without the log. Ratis would create an empty log, and the replica would
       // vote as if it had never acknowledged any entries.
       throw new CorruptedFileException(
@@ -81,7 +83,7 @@ final class RatisReplica extends ManagedReplica {
     // exits. This is safe, because the data directory's lock excludes other processes.
     Files.deleteIfExists(logDirectory.resolve("in_use.lock"));
     group.add(calls.peers(initialVoters));
-    logger.atInfo().addKeyValue("shard", number).log("replica started");
+    logger.atInfo().addKeyValue("shard", number()).log("replica started");
     // Fsync the log directories, because Ratis does not.
     DurableFiles.sync(logDirectory.resolve("current"));
     DurableFiles.sync(logDirectory);
@@ -91,15 +93,15 @@ final class RatisReplica extends ManagedReplica {
   @Override
   public ReplicaStatus status() {
     if (!isPresent()) {
-      return ReplicaStatus.absent(number, null);
+      return ReplicaStatus.absent(number(), null);
     }
     ShardStateMachine machine = stateMachine;
-    GuardedReader.Extent extent = reader.extent();
+    GuardedReader.Extent extent = reader().extent();
     String why = outOfServiceReason();
     RaftServer.Division division = group.running();
     DivisionInfo info = division == null ? null : division.getInfo();
     return new ReplicaStatus(
-        number,
+        number(),
         role(why, info),
         group.leaderId(),
         info == null ? 0 : info.getCurrentTerm(),
@@ -219,6 +221,6 @@ final class RatisReplica extends ManagedReplica {
         machine != null && machine.getLatestSnapshot() instanceof VerifiedSnapshot latest
             ? latest.bytes()
             : 0;
-    return Math.max(snapshotBytes, reader.extent().diskBytes());
+    return Math.max(snapshotBytes, reader().extent().diskBytes());
   }
 }

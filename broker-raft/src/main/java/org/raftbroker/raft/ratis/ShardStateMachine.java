@@ -38,6 +38,8 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
 import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.StoreDirectory;
+import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -62,6 +64,9 @@ final class ShardStateMachine extends BaseStateMachine {
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
   final RatisReplica replica;
+  private final RocksStores stores;
+  private final StoreDirectory home;
+  private final ReplicaCloner splits;
   private final ApplyListener listener;
   private volatile boolean stopped; // set after a failure or on close
   private boolean hasOwnCommitSignal; // confined to the apply thread
@@ -91,6 +96,9 @@ final class ShardStateMachine extends BaseStateMachine {
 
   ShardStateMachine(RatisReplica replica, ApplyListener listener) {
     this.replica = replica;
+    this.stores = replica.host.stores();
+    this.home = replica.host.data().store(replica.number());
+    this.splits = replica.host.splits();
     this.listener = listener;
   }
 
@@ -109,7 +117,7 @@ final class ShardStateMachine extends BaseStateMachine {
 
   /** Opens the store, or restores it from the latest snapshot if that is newer. */
   private void load() throws IOException {
-    replica.home.dropOld();
+    home.dropOld();
     RocksShardStore store = newestStore();
     use(store);
     replica.logFiles.requireComplete(snapshotIndex(), store.appliedIndex());
@@ -130,37 +138,37 @@ final class ShardStateMachine extends BaseStateMachine {
     replica.progress.reached(snapshotIndex());
     // Notify the listener, because after a replica restart, subscriptions may be waiting for
     // messages that are already in the store.
-    listener.onSkippedAhead(replica.number);
+    listener.onSkippedAhead(replica.number());
   }
 
   private void use(RocksShardStore store) {
-    replica.splits.learn(store.reader().split().range());
-    replica.reader.use(store);
+    splits.learn(store.reader().split().range());
+    replica.reader().use(store);
   }
 
   private RocksShardStore newestStore() throws IOException {
     VerifiedSnapshot snapshot = snapshots.getLatestSnapshot();
     if (snapshot == null) {
-      return replica.stores.open(replica.home.current());
+      return stores.open(home.current());
     }
-    if (replica.stores.exists(replica.home.current())) {
-      RocksShardStore store = replica.stores.open(replica.home.current());
+    if (stores.exists(home.current())) {
+      RocksShardStore store = stores.open(home.current());
       if (store.appliedIndex() >= snapshot.getIndex()) {
         return store;
       }
       store.close();
     }
     RocksShardStore store = restored(snapshot.path);
-    replica.home.dropOld();
+    home.dropOld();
     return store;
   }
 
   private RocksShardStore restored(Path snapshot) throws IOException {
-    Path next = replica.home.next();
-    replica.stores.restore(snapshot, next);
-    RocksShardStore store = replica.stores.open(next);
+    Path next = home.next();
+    stores.restore(snapshot, next);
+    RocksShardStore store = stores.open(next);
     log.atInfo()
-        .addKeyValue("shard", replica.number)
+        .addKeyValue("shard", replica.number())
         .addKeyValue("snapshot", snapshot.getFileName())
         .log("store restored from snapshot");
     return store;
@@ -268,7 +276,7 @@ final class ShardStateMachine extends BaseStateMachine {
   }
 
   private Message apply(LogEntryProto logEntry, TransactionContext transaction) {
-    RocksShardStore store = replica.reader.store();
+    RocksShardStore store = replica.reader().store();
     if (store == null) {
       throw new IllegalStateException("the store is closed");
     }
@@ -280,14 +288,14 @@ final class ShardStateMachine extends BaseStateMachine {
     Entry entry = entry(logEntry, transaction);
     SplitShard split = entry.split(store.view().split().range());
     if (split != null) {
-      replica.splits.makeChild(replica.number, store, entry, split);
+      splits.makeChild(replica.number(), store, entry, split);
     }
     Applied applied = Applier.apply(store.view(), entry);
     store.write(applied.changes());
     updateLastAppliedTermIndex(logEntry.getTerm(), index);
-    replica.removal.onApplied(applied.changes());
-    listener.onApplied(replica.number, applied.changes().messages());
-    listener.onChanged(replica.number, applied.changes());
+    replica.expiry().onApplied(applied.changes());
+    listener.onApplied(replica.number(), applied.changes().messages());
+    listener.onChanged(replica.number(), applied.changes());
     return new Outcomes(applied.outcomes());
   }
 
@@ -328,8 +336,8 @@ final class ShardStateMachine extends BaseStateMachine {
   }
 
   private void verifyTables(Path snapshot) throws IOException {
-    for (Path table : replica.stores.tables(snapshot)) {
-      replica.stores.verify(table);
+    for (Path table : stores.tables(snapshot)) {
+      stores.verify(table);
     }
   }
 
@@ -354,7 +362,7 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   void snapshot() throws IOException {
     synchronized (snapshotLock) {
-      RocksShardStore store = replica.reader.store();
+      RocksShardStore store = replica.reader().store();
       if (store == null || !isRunning()) {
         return;
       }
@@ -385,7 +393,7 @@ final class ShardStateMachine extends BaseStateMachine {
     replica.tables().forEach(table -> used.add(table.getFileName()));
     long bytes = 0;
     for (Path snapshot : snapshots.all()) {
-      for (Path table : replica.stores.tables(snapshot)) {
+      for (Path table : stores.tables(snapshot)) {
         bytes += used.add(table.getFileName()) ? Files.size(table) : 0;
       }
     }
@@ -403,10 +411,10 @@ final class ShardStateMachine extends BaseStateMachine {
       DurableFiles.deleteTree(unfinished); // the shard was split meanwhile
       return;
     }
-    RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);
+    RocksStores.LastEntry last = stores.lastEntry(unfinished);
     snapshots.publish(TermIndex.valueOf(last.term(), last.index()));
     log.atInfo()
-        .addKeyValue("shard", replica.number)
+        .addKeyValue("shard", replica.number())
         .addKeyValue("index", last.index())
         .log("snapshot taken");
   }
@@ -429,7 +437,7 @@ final class ShardStateMachine extends BaseStateMachine {
   @Override
   public void reinitialize() throws IOException {
     try {
-      RocksShardStore before = replica.reader.store();
+      RocksShardStore before = replica.reader().store();
       snapshots.takeOverInstalled();
       VerifiedSnapshot installed = snapshots.getLatestSnapshot();
       if (installed == null) {
@@ -439,11 +447,11 @@ final class ShardStateMachine extends BaseStateMachine {
       use(restored(installed.path));
       if (before != null) {
         before.close();
-        replica.home.dropOld();
+        home.dropOld();
       }
       setLastAppliedTermIndex(installed.getTermIndex());
       replica.progress.reached(installed.getIndex());
-      listener.onSkippedAhead(replica.number);
+      listener.onSkippedAhead(replica.number());
       // Change the lifecycle state last, because Ratis fails to load another snapshot that arrives
       // between this call and Ratis' own state transition.
       getLifeCycle().startAndTransition(() -> {}, IOException.class);
@@ -458,8 +466,8 @@ final class ShardStateMachine extends BaseStateMachine {
     synchronized (snapshotLock) {
       stopped = true;
     }
-    RocksShardStore store = replica.reader.store();
-    replica.reader.use(null);
+    RocksShardStore store = replica.reader().store();
+    replica.reader().use(null);
     if (store != null) {
       store.close();
     }

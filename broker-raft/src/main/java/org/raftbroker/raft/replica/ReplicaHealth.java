@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.ShardHealth;
@@ -38,6 +39,7 @@ public final class ReplicaHealth {
   private final String selfId;
   private final Replica replica;
   private final Disk disk;
+  private final LongSupplier nanoClock;
   private final long stallLimitMillis;
   private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
 
@@ -82,10 +84,16 @@ public final class ReplicaHealth {
   private record Report(Health health, long receivedNanos, boolean isSnapshotTooLarge) {}
 
   public ReplicaHealth(
-      String selfId, Replica replica, Disk disk, long stallLimitMillis, long checkPeriodMillis) {
+      String selfId,
+      Replica replica,
+      Disk disk,
+      LongSupplier nanoClock,
+      long stallLimitMillis,
+      long checkPeriodMillis) {
     this.selfId = selfId;
     this.replica = replica;
     this.disk = disk;
+    this.nanoClock = nanoClock;
     this.stallLimitMillis = stallLimitMillis;
     this.writing = new StallTimer(checkPeriodMillis);
     this.applying = new StallTimer(checkPeriodMillis);
@@ -149,7 +157,7 @@ public final class ReplicaHealth {
   private synchronized ShardHealth update() {
     reportByFollower
         .values()
-        .removeIf(report -> System.nanoTime() - report.receivedNanos >= FRESH_NANOS);
+        .removeIf(report -> nanoClock.getAsLong() - report.receivedNanos >= FRESH_NANOS);
     List<String> voters = replica.voterIds();
     Map<String, Health> followers = new HashMap<>();
     reportByFollower.forEach(
@@ -209,7 +217,7 @@ public final class ReplicaHealth {
         followerId,
         new Report(
             snapshotBytes > 0 ? health.catchingUp() : health,
-            System.nanoTime(),
+            nanoClock.getAsLong(),
             snapshotBytes > health.freeBytes()));
     update();
   }

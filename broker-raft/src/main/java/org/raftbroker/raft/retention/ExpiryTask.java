@@ -7,7 +7,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Changes;
-import org.raftbroker.storage.StoreException;
 
 /**
  * Removes expired and logically deleted data from a shard that this node leads, one log entry at a
@@ -55,21 +54,20 @@ public final class ExpiryTask {
    */
   public boolean removeSome(ReplicatedShard shard, long nowMillis)
       throws InterruptedException, ExecutionException, TimeoutException {
-    if (!shard.leads() || !hasRemovable(shard, nowMillis)) {
+    if (!shard.status().leads() || !hasRemovable(shard, nowMillis)) {
       return false;
     }
     publishedRows.set(0);
     removedRows.set(0);
-    shard.propose(Command.expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    shard.writer().propose(Command.expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
     return removedRows.get() >= MIN_ROWS || !shard.reader().searchingGroups().isEmpty();
   }
 
   private static boolean hasRemovable(ReplicatedShard shard, long nowMillis) {
-    try {
-      return shard.reader().hasRemovable(nowMillis) || !shard.reader().searchingGroups().isEmpty();
-    } catch (StoreException e) {
-      return false; // the replica is not serving
-    }
+    return shard
+        .reader()
+        .ifServed(store -> store.hasRemovable(nowMillis) || !store.searchingGroups().isEmpty())
+        .orElse(false);
   }
 }

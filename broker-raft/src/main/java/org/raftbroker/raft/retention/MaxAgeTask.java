@@ -17,6 +17,7 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Purges messages that are older than their subject's maximum age. The leader makes repeated passes
@@ -28,7 +29,7 @@ import org.raftbroker.storage.SubjectState;
 public final class MaxAgeTask {
   private static final int PAGE_SUBJECTS = 1_000;
   private static final int CONCURRENT_SEARCHES = 16;
-  private static final long SEARCH_TIMEOUT_MILLIS = 60_000;
+  private static final Duration SEARCH_TIMEOUT = Duration.ofMinutes(1);
   private static final long SEARCH_WAIT_MILLIS = 200;
   private static final long PURGE_TIMEOUT_MILLIS = 10_000;
 
@@ -45,12 +46,13 @@ public final class MaxAgeTask {
 
   private final ReplicatedShard shard;
   private final ShardReader reader;
+  private final Scheduler timer;
   private final LongSupplier clockMillis;
   private final Queue<AgingSubject> page = new ArrayDeque<>();
   private final Queue<Search> searches = new ArrayDeque<>();
   private long lastNumber;
   private long pauseNanos;
-  private long nextPassNanos = System.nanoTime();
+  private long nextPassNanos;
   // A search failure in the current pass. The pass continues, but the failure is reported until a
   // complete pass succeeds.
   private @Nullable ExecutionException passFailure;
@@ -63,15 +65,17 @@ public final class MaxAgeTask {
    */
   private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
-  public MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
+  public MaxAgeTask(ReplicatedShard shard, Scheduler timer, LongSupplier clockMillis) {
     this.shard = shard;
     this.reader = shard.reader();
+    this.timer = timer;
     this.clockMillis = clockMillis;
+    this.nextPassNanos = timer.nanoTime();
   }
 
   /** Does a bounded amount of work, and returns whether more can be done immediately. */
   public boolean step() throws InterruptedException, ExecutionException, TimeoutException {
-    if (!shard.leads() || reader.retention().isPaused()) {
+    if (!shard.status().leads() || reader.retention().isPaused()) {
       page.clear();
       searches.clear();
       return false;
@@ -85,13 +89,13 @@ public final class MaxAgeTask {
 
   /** Reads the next page of subjects. Returns false during the pause between passes. */
   private boolean readPage() {
-    if (System.nanoTime() - nextPassNanos < 0) {
+    if (timer.nanoTime() - nextPassNanos < 0) {
       return false;
     }
     List<AgingSubject> subjects = reader.aging(lastNumber, PAGE_SUBJECTS);
     if (subjects.isEmpty()) {
       nextPassNanos =
-          System.nanoTime() + (passFailure == null ? Math.min(pauseNanos, MAX_PAUSE.toNanos()) : 0);
+          timer.nanoTime() + (passFailure == null ? Math.min(pauseNanos, MAX_PAUSE.toNanos()) : 0);
       lastFailure = passFailure;
       passFailure = null;
       pauseNanos = 0;
@@ -113,7 +117,8 @@ public final class MaxAgeTask {
       examine(page.remove().subject(), purges);
     }
     collectSearches(purges);
-    CompletableFuture.allOf(purges.stream().map(shard::propose).toArray(CompletableFuture[]::new))
+    CompletableFuture.allOf(
+            purges.stream().map(shard.writer()::propose).toArray(CompletableFuture[]::new))
         .get(PURGE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     return searches.isEmpty();
   }
@@ -140,9 +145,7 @@ public final class MaxAgeTask {
           new Search(
               subject,
               maxAgeSeconds,
-              shard
-                  .firstIdAtOrAfter(subject, cutoffMillis)
-                  .orTimeout(SEARCH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)));
+              timer.within(SEARCH_TIMEOUT, shard.reads().firstIdAtOrAfter(subject, cutoffMillis))));
     }
   }
 

@@ -248,11 +248,11 @@ final class ArchivingTest {
         assertThat(each.body(invoices, 3)).isEqualTo("m3");
         assertThat(reasonOfFetch(each, 303)).isEqualTo(Reason.ID_RESERVED);
         assertThat(reasonOfFetch(each, 321)).isEqualTo(Reason.ID_NOT_PUBLISHED);
-        MessageRange run = each.shard(0).read(orders, 299, 1 << 20, 0).join();
+        MessageRange run = each.shard(0).reads().read(orders, 299, 1 << 20, 0).join();
         assertThat(run.messages().stream().map(StoredMessage::id).limit(3))
             .containsExactly(299L, 300L, 306L);
         assertThat(run.completeTo()).isEqualTo(320);
-        assertThat(each.shard(0).firstIdAtOrAfter(orders, 1).join()).isEqualTo(1);
+        assertThat(each.shard(0).reads().firstIdAtOrAfter(orders, 1).join()).isEqualTo(1);
       }
       assertThat(archivedSubject(orders).lastId()).isEqualTo(320);
       assertThat(archivedSubject(orders).archivedId()).isEqualTo(320);
@@ -282,7 +282,7 @@ final class ArchivingTest {
           .until(
               () ->
                   cluster.node("n3").ratis.shards().all().stream()
-                      .map(ReplicatedShard::status)
+                      .map(shard -> shard.status().replica())
                       .allMatch(half -> !half.isPruning() && half.archive().backlogIds() == 0));
       for (Subject subject : subjects) {
         assertThat(archivedSubject(subject).messages()).isEqualTo(6);
@@ -342,9 +342,9 @@ final class ArchivingTest {
       for (ThreeReplicas.Node each : cluster.running()) {
         assertThat(reasonOfFetch(each, 1_500)).isEqualTo(Reason.MESSAGE_REMOVED);
         assertThat(each.body(orders, 1_501)).isEqualTo("m1501");
-        MessageRange run = each.shard(0).read(orders, 1, 1, 0).join();
+        MessageRange run = each.shard(0).reads().read(orders, 1, 1, 0).join();
         assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(1_501L);
-        assertThat(each.shard(0).firstIdAtOrAfter(orders, 1).join()).isEqualTo(1_501);
+        assertThat(each.shard(0).reads().firstIdAtOrAfter(orders, 1).join()).isEqualTo(1_501);
       }
       assertThat(archive.message(orders, 1_500).get()).isNull();
       assertThat(archive.message(orders, 1_501).get()).isNotNull();
@@ -379,7 +379,7 @@ final class ArchivingTest {
           .until(
               () -> {
                 cluster.propose(0, Command.applyRetention(List.of(orders), List.of()));
-                return node.shard(0).describe(orders).join() == null;
+                return node.shard(0).reads().describe(orders).join() == null;
               });
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
@@ -420,7 +420,7 @@ final class ArchivingTest {
       assertThat(node.body(orders, 31)).isEqualTo("m31");
 
       LongStream.rangeClosed(31, 50).forEach(settle);
-      cluster.running().forEach(each -> each.shard(0).readBarrier().join());
+      cluster.running().forEach(each -> each.shard(0).reads().readBarrier().join());
       awaitRemoved(cluster);
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
@@ -448,17 +448,17 @@ final class ArchivingTest {
           .map(job -> shard.submit(Command.purgeSubject(job, 1)))
           .toList()
           .forEach(CompletableFuture::join);
-      shard.readBarrier().join();
+      shard.reads().readBarrier().join();
       assertThat(shard.reader().archiveRemovalsDue(null, Long.MAX_VALUE, jobs.size()))
           .hasSameSizeAs(jobs);
-      long before = shard.status().appliedIndex();
+      long before = shard.status().replica().appliedIndex();
 
       startArchivers(cluster);
       await()
           .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> shard.reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
 
-      assertThat(shard.status().appliedIndex() - before).isLessThan(25);
+      assertThat(shard.status().replica().appliedIndex() - before).isLessThan(25);
     } finally {
       stopArchivers();
     }
@@ -476,7 +476,7 @@ final class ArchivingTest {
       publish(cluster.node("n1"), orders, 1, 100);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 100).get() != null);
       for (ThreeReplicas.Node each : cluster.running()) {
-        each.shard(0).readBarrier().join();
+        each.shard(0).reads().readBarrier().join();
         assertThat(each.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(100);
       }
       archive.remove(orders, 1, 100, false, Long.MAX_VALUE).join(); // simulates data loss
@@ -539,12 +539,13 @@ final class ArchivingTest {
 
       assertThat(reasonOfFetch(node, 4)).isEqualTo(Reason.MESSAGE_EXPIRED);
       assertThat(reasonOfFetch(node, 6)).isEqualTo(Reason.MESSAGE_LOST);
-      assertThat(ids(node.shard(0).read(orders, 1, 1 << 20, 0).join())).containsExactly(1L, 2L, 3L);
+      assertThat(ids(node.shard(0).reads().read(orders, 1, 1 << 20, 0).join()))
+          .containsExactly(1L, 2L, 3L);
       assertThat(
               reason(
                   catchThrowableOfType(
                       CompletionException.class,
-                      () -> node.shard(0).read(orders, 4, 1 << 20, 0).join())))
+                      () -> node.shard(0).reads().read(orders, 4, 1 << 20, 0).join())))
           .isEqualTo(Reason.MESSAGE_LOST);
       await()
           .atMost(ThreeReplicas.TIMEOUT)
@@ -553,7 +554,7 @@ final class ArchivingTest {
       assertThat(node.shard(0).skipLost(orders, 5, 7).join()).isEqualTo(3);
 
       assertThat(reasonOfFetch(node, 6)).isEqualTo(Reason.MESSAGE_REMOVED);
-      assertThat(ids(node.shard(0).read(orders, 4, 1 << 20, 0).join()))
+      assertThat(ids(node.shard(0).reads().read(orders, 4, 1 << 20, 0).join()))
           .containsExactly(8L, 9L, 10L);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> lost().isEmpty());
     } finally {
@@ -602,7 +603,7 @@ final class ArchivingTest {
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 1).get() != null);
       rejectsWrites = true;
       publish(cluster.node("n1"), orders, 2, 2);
-      cluster.running().forEach(node -> node.shard(0).readBarrier().join());
+      cluster.running().forEach(node -> node.shard(0).reads().readBarrier().join());
 
       durability.set(null);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> !catalog.subjects(0, "", 1).isEmpty());
@@ -747,7 +748,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster =
         new ThreeReplicas(directory, 1, QUICK, new SharedArchive(archive, Long.MAX_VALUE))) {
       cluster.propose(0, Command.raiseLevel(FeatureLevel.ISOLATION));
-      cluster.node("n1").shard(0).readBarrier().join();
+      cluster.node("n1").shard(0).reads().readBarrier().join();
       publish(cluster.node("n1"), orders, 1, 210);
 
       startArchivers(cluster);
@@ -804,7 +805,7 @@ final class ArchivingTest {
 
   private static void awaitEvicted(ThreeReplicas cluster, Subject subject) {
     for (ThreeReplicas.Node node : cluster.running()) {
-      node.shard(0).readBarrier().join();
+      node.shard(0).reads().readBarrier().join();
       await()
           .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> node.shard(0).reader().stored(subject, 1, 1).isEmpty());
@@ -1041,7 +1042,7 @@ final class ArchivingTest {
           .ignoreExceptions()
           .until(
               () -> {
-                node.shard(0).readBarrier().join();
+                node.shard(0).reads().readBarrier().join();
                 ShardReader reader = node.shard(0).reader();
                 // A change of settings adds no messages, but the catalog must still record it.
                 return reader.backlog(reader.archive().archivedIndex(), 1, 1).isEmpty();

@@ -72,7 +72,7 @@ class DamageTest {
       }
       cluster.start("n3");
 
-      assertThat(cluster.node("n3").shard(0).status().problem()).isNull();
+      assertThat(cluster.node("n3").shard(0).status().replica().problem()).isNull();
       cluster.stop("n2");
       cluster.awaitLeader(0);
       assertThat(cluster.node("n3").publish(ORDERS, "after").id(0)).isEqualTo(id + 1);
@@ -95,7 +95,8 @@ class DamageTest {
       assertThatThrownBy(() -> damaged.shard(0).reader().read(ORDERS, 1, 1 << 20))
           .isInstanceOf(StoreException.class);
 
-      assertThat(damaged.shard(0).status().role()).isEqualTo(ReplicaStatus.Role.QUARANTINED);
+      assertThat(damaged.shard(0).status().replica().role())
+          .isEqualTo(ReplicaStatus.Role.QUARANTINED);
       awaitHealed(cluster, "n3");
       assertThat(bodies(damaged)).containsExactlyElementsOf(bodies(cluster.node("n1")));
     }
@@ -106,14 +107,14 @@ class DamageTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
       publishUntilSnapshots(cluster);
       cluster.node("n2").ratis.scrub.check(0);
-      assertThat(cluster.node("n2").shard(0).status().problem()).isNull();
+      assertThat(cluster.node("n2").shard(0).status().replica().problem()).isNull();
       cluster.stop("n3");
       flipABitInTheMessages(directory.resolve("n3"));
       cluster.start("n3");
 
       cluster.node("n3").ratis.scrub.check(0);
 
-      assertThat(cluster.node("n3").shard(0).status().role())
+      assertThat(cluster.node("n3").shard(0).status().replica().role())
           .isEqualTo(ReplicaStatus.Role.QUARANTINED);
       awaitHealed(cluster, "n3");
     }
@@ -173,7 +174,7 @@ class DamageTest {
     for (int i = 1; i <= MESSAGES; i++) {
       if (i == MESSAGES) {
         cluster.awaitSameHead(ORDERS, i - 1);
-        before = cluster.node("n1").shard(0).status().appliedIndex();
+        before = cluster.node("n1").shard(0).status().replica().appliedIndex();
       }
       byte[] body = new byte[1_000]; // random, so that it cannot be compressed
       random.nextBytes(body);
@@ -183,7 +184,7 @@ class DamageTest {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> node.shard(0).status().snapshotIndex() > withoutTheLast);
+          .until(() -> node.shard(0).status().replica().snapshotIndex() > withoutTheLast);
     }
     cluster.awaitSameHead(ORDERS, MESSAGES);
   }
@@ -193,8 +194,8 @@ class DamageTest {
         .atMost(ThreeReplicas.TIMEOUT)
         .untilAsserted(
             () -> {
-              assertThat(cluster.node(id).shard(0).status().problem()).isNull();
-              assertThat(cluster.node(id).shard(0).status().role())
+              assertThat(cluster.node(id).shard(0).status().replica().problem()).isNull();
+              assertThat(cluster.node(id).shard(0).status().replica().role())
                   .isIn(ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.LEADER);
             });
     cluster.awaitSameHead(ORDERS, MESSAGES);
@@ -231,8 +232,9 @@ class DamageTest {
       cluster.start("n3");
       ThreeReplicas.Node damaged = cluster.node("n3");
 
-      assertThat(damaged.shard(0).status().role()).isEqualTo(ReplicaStatus.Role.QUARANTINED);
-      assertThat(damaged.shard(0).status().problem()).isNotEmpty();
+      assertThat(damaged.shard(0).status().replica().role())
+          .isEqualTo(ReplicaStatus.Role.QUARANTINED);
+      assertThat(damaged.shard(0).status().replica().problem()).isNotEmpty();
       cluster.awaitLeader(0);
       assertThat(cluster.node("n1").publish(ORDERS, "meanwhile").id(0)).isEqualTo(MESSAGES + 1);
 
@@ -240,7 +242,7 @@ class DamageTest {
           .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
-                  damaged.shard(0).status().role() == ReplicaStatus.Role.FOLLOWER
+                  damaged.shard(0).status().replica().role() == ReplicaStatus.Role.FOLLOWER
                       && !Files.exists(directory.resolve("n3/quarantine/0")));
       cluster.awaitSameHead(ORDERS, MESSAGES + 1);
       assertThat(damaged.body(ORDERS, 1)).isEqualTo("body-1");

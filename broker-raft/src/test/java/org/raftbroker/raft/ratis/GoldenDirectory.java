@@ -89,14 +89,14 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
           new TreeMap<>(Map.of("n1", "disk")), List.of(List.of("n1")), "", ApplyListener.all());
     }
     shard = ratis.shards().all().get(0);
-    await().atMost(Duration.ofMinutes(1)).until(shard::leads);
-    shard.writeEmptyEntry().join();
+    await().atMost(Duration.ofMinutes(1)).until(shard.status()::leads);
+    shard.writer().writeEmptyEntry().join();
   }
 
   void commit(List<Entry> entries) {
     for (Entry entry : entries) {
       stampMillis.set(entry.leaderTimeMillis());
-      shard.submit(entry.submissions()).join();
+      shard.writer().submitForwarded(entry.submissions()).join();
     }
   }
 

@@ -52,26 +52,28 @@ class LeadershipTest {
       assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
       assertThat(cluster.node("n3").publish(ORDERS, "b").id(0)).isEqualTo(3);
 
-      await().atMost(TIMEOUT).until(() -> !shard("n1").servesLocally());
-      assertThat(shard("n1").impairment()).contains("has not applied an entry");
+      await().atMost(TIMEOUT).until(() -> !shard("n1").status().servesLocally());
+      assertThat(shard("n1").status().impairment()).contains("has not applied an entry");
       assertThat(stuck.body(ORDERS, 3)).as("read at another replica").isEqualTo("b");
     } finally {
       stuck.applying.unlock();
     }
 
-    await().atMost(TIMEOUT).until(() -> shard("n1").leads());
-    assertThat(shard("n1").impairment()).isNull();
+    await().atMost(TIMEOUT).until(() -> shard("n1").status().leads());
+    assertThat(shard("n1").status().impairment()).isNull();
   }
 
   @Test
   void keepsLeaderIfAllReplicasAreStalled() {
-    long term = shard("n1").status().term();
+    long term = shard("n1").status().replica().term();
     cluster.running().forEach(node -> node.applying.lock());
     try {
       var unused = shard("n1").publish(List.of(ThreeReplicas.message(ORDERS, "stops them")));
-      await().atMost(TIMEOUT).until(() -> shard("n1").impairment() != null);
+      await().atMost(TIMEOUT).until(() -> shard("n1").status().impairment() != null);
 
-      await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
+      await()
+          .during(Duration.ofSeconds(3))
+          .until(() -> shard("n2").status().replica().term() == term);
     } finally {
       cluster.running().forEach(node -> node.applying.unlock());
     }
@@ -86,22 +88,24 @@ class LeadershipTest {
     await()
         .during(Duration.ofSeconds(12)) // longer than n1's leadership backoff
         .atMost(TIMEOUT)
-        .until(() -> !shard("n1").leads());
+        .until(() -> !shard("n1").status().leads());
 
     cluster.unreachable.clear();
-    await().atMost(TIMEOUT).until(() -> shard("n1").leads());
+    await().atMost(TIMEOUT).until(() -> shard("n1").status().leads());
   }
 
   @Test
   void keepsLeaderIfForwardingFailsBetweenAllNodes() {
-    long term = shard("n1").status().term();
+    long term = shard("n1").status().replica().term();
     cluster.unreachable.addAll(ThreeReplicas.IDS);
 
-    await().atMost(TIMEOUT).until(() -> shard("n2").impairment() != null);
+    await().atMost(TIMEOUT).until(() -> shard("n2").status().impairment() != null);
 
-    assertThat(shard("n2").impairment()).contains("is not responding to this node");
-    assertThat(shard("n1").impairment()).isNull();
-    await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
+    assertThat(shard("n2").status().impairment()).contains("is not responding to this node");
+    assertThat(shard("n1").status().impairment()).isNull();
+    await()
+        .during(Duration.ofSeconds(3))
+        .until(() -> shard("n2").status().replica().term() == term);
   }
 
   private ReplicatedShard shard(String id) {

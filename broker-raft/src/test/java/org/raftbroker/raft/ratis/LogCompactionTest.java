@@ -88,18 +88,20 @@ class LogCompactionTest {
       ReplicatedShard alone = cluster.node("n1").shard(0);
       List<ReplicatedShard> others =
           List.of(cluster.node("n1").shard(1), cluster.node("n1").shard(2));
-      await().atMost(TIMEOUT).until(() -> others.stream().allMatch(s -> s.status().isAbsent()));
+      await()
+          .atMost(TIMEOUT)
+          .until(() -> others.stream().allMatch(s -> s.status().replica().isAbsent()));
 
       await()
           .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
           .until(
               () -> {
-                alone.writeEmptyEntry().join();
-                return alone.status().snapshotIndex() > 0;
+                alone.writer().writeEmptyEntry().join();
+                return alone.status().replica().snapshotIndex() > 0;
               });
 
-      assertThat(alone.status().snapshotIndex()).isGreaterThan(entries * 9L / 10);
+      assertThat(alone.status().replica().snapshotIndex()).isGreaterThan(entries * 9L / 10);
     }
   }
 
@@ -155,7 +157,7 @@ class LogCompactionTest {
           Thread.onSpinWait();
         }
         long counted = machine.bytesSinceSnapshot.get() / MIB;
-        assertThat(node.shard(0).localHead(ORDERS)).isGreaterThanOrEqualTo(counted);
+        assertThat(node.shard(0).reads().localHead(ORDERS)).isGreaterThanOrEqualTo(counted);
         published.join();
       }
     }

@@ -35,7 +35,7 @@ class LogSenderTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       ThreeReplicas.Node leader = cluster.node(cluster.awaitLeader(0));
       leader.publish(ORDERS, "first");
-      long before = leader.shard(0).status().commitIndex();
+      long before = leader.shard(0).status().replica().commitIndex();
 
       List<Duration> delays = new ArrayList<>();
       for (int id = 2; id <= PUBLISHES + 1; id++) {
@@ -49,7 +49,7 @@ class LogSenderTest {
         delays.add(Duration.ofNanos(System.nanoTime() - acknowledged));
       }
 
-      assertThat(leader.shard(0).status().commitIndex() - before)
+      assertThat(leader.shard(0).status().replica().commitIndex() - before)
           .isBetween((long) PUBLISHES, PUBLISHES + 5L); // includes a few internal entries
       Collections.sort(delays);
       // Waiting for the next heartbeat (every 350 ms) would add 175 ms on average.
@@ -79,7 +79,7 @@ class LogSenderTest {
       await()
           .during(Duration.ofMillis(500))
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> follower.localHead(ORDERS) < 10);
+          .until(() -> follower.reads().localHead(ORDERS) < 10);
 
       Files.move(aside, unreadable);
 

@@ -66,12 +66,13 @@ class RatisNodeTest {
           RocksShardStore opened = somebodyElse.open(store)) {
         assertThat(opened.appliedIndex()).isPositive();
         cluster.start("n2");
-        assertThat(cluster.node("n2").shard(0).status().problem()).contains("cannot start");
+        assertThat(cluster.node("n2").shard(0).status().replica().problem())
+            .contains("cannot start");
       }
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> cluster.node("n2").shard(0).status().problem() == null);
+          .until(() -> cluster.node("n2").shard(0).status().replica().problem() == null);
       cluster.node("n1").publish(ORDERS, "b");
       cluster.awaitSameHead(ORDERS, 2);
     }
@@ -142,7 +143,7 @@ class RatisNodeTest {
 
   private static void awaitBarriers(Shard shard, AtomicBoolean stopped) {
     while (!stopped.get()) {
-      shard.readBarrier().exceptionally(whileLeadershipMoves -> null).join();
+      shard.reads().readBarrier().exceptionally(whileLeadershipMoves -> null).join();
     }
   }
 
@@ -192,13 +193,13 @@ class RatisNodeTest {
       String follower = anyFollower(cluster);
       cluster.stop(follower);
       ThreeReplicas.Node publisher = cluster.node(cluster.awaitLeader(0));
-      long stoppedAt = publisher.shard(0).status().appliedIndex();
+      long stoppedAt = publisher.shard(0).status().replica().appliedIndex();
       for (int round = 0; round < 400; round++) {
         publisher.publish(ORDERS, "x".repeat(20_000) + round);
       }
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> publisher.shard(0).status().snapshotIndex() > stoppedAt + 300);
+          .until(() -> publisher.shard(0).status().replica().snapshotIndex() > stoppedAt + 300);
       cluster.start(follower);
 
       ThreeReplicas.Node rebuilt = cluster.node(follower);
@@ -288,7 +289,7 @@ class RatisNodeTest {
             BrokerException.class,
             () -> {
               try {
-                node.shard(0).fetch(ORDERS, id).join();
+                node.shard(0).reads().fetch(ORDERS, id).join();
               } catch (CompletionException e) {
                 throw e.getCause();
               }

@@ -69,7 +69,7 @@ class ReplicaClonerTest {
             .resolve(id)
             .resolve("raft")
             .resolve(RaftGroupHandle.id("test", 0).getUuid().toString());
-    return cluster.node(id).shard(0).status().snapshotIndex() > index
+    return cluster.node(id).shard(0).status().replica().snapshotIndex() > index
         && new LogFiles(group).segments().get(0).first() > index;
   }
 
@@ -110,10 +110,10 @@ class ReplicaClonerTest {
           .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
-                parent.writeEmptyEntry().join();
-                return parent.status().appliedIndex()
+                parent.writer().writeEmptyEntry().join();
+                return parent.status().replica().appliedIndex()
                         > splitIndex + SHORT_LOG.snapshotEveryEntries()
-                    && parent.status().snapshotIndex() < splitIndex;
+                    && parent.status().replica().snapshotIndex() < splitIndex;
               });
 
       assertThat(parent.reader().split().isConfirmed()).isFalse();
@@ -134,10 +134,10 @@ class ReplicaClonerTest {
       cluster.start("n3");
 
       ReplicatedShard parent = cluster.node("n3").shard(0);
-      await().atMost(ThreeReplicas.TIMEOUT).until(parent::servesLocally);
+      await().atMost(ThreeReplicas.TIMEOUT).until(parent.status()::servesLocally);
       assertThat(parent.reader().split().range()).isEqualTo(HashRange.ALL.kept());
       assertThat(directory.resolve("n3/term/1")).doesNotExist();
-      assertThat(cluster.node("n3").shard(1).status().isAbsent()).isTrue();
+      assertThat(cluster.node("n3").shard(1).status().replica().isAbsent()).isTrue();
     }
   }
 

@@ -46,7 +46,7 @@ class ReplicaMovesTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.start("n4");
-      assertThat(cluster.node("n4").shard(0).status().role()).isEqualTo(Role.ABSENT);
+      assertThat(cluster.node("n4").shard(0).status().replica().role()).isEqualTo(Role.ABSENT);
       String leader = cluster.awaitLeader(0);
 
       // Remove the leader's replica, which is the hardest case.
@@ -56,7 +56,7 @@ class ReplicaMovesTest {
 
       cluster.awaitVoters(0, placement.toArray(String[]::new));
       publishMore(cluster, "n4");
-      cluster.node("n4").shard(0).readBarrier().get(10, TimeUnit.SECONDS);
+      cluster.node("n4").shard(0).reads().readBarrier().get(10, TimeUnit.SECONDS);
       assertThat(cluster.node("n4").body(ORDERS, 1)).isEqualTo("before-0");
       assertThat(directory.resolve(leader).resolve("store").resolve("0")).doesNotExist();
       assertThat(directory.resolve(leader).resolve("quarantine").resolve("0")).doesNotExist();
@@ -105,7 +105,7 @@ class ReplicaMovesTest {
       await()
           .during(Duration.ofSeconds(4))
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> empty.shard(0).status().term() == 0);
+          .until(() -> empty.shard(0).status().replica().term() == 0);
       assertThat(Files.exists(directory.resolve(lost).resolve("store").resolve("0"))).isFalse();
 
       for (String other : ThreeReplicas.IDS) {
@@ -118,8 +118,8 @@ class ReplicaMovesTest {
           .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
-                  empty.shard(0).status().role() == Role.FOLLOWER
-                      || empty.shard(0).status().role() == Role.LEADER);
+                  empty.shard(0).status().replica().role() == Role.FOLLOWER
+                      || empty.shard(0).status().replica().role() == Role.LEADER);
       cluster.awaitVoters(0, "n1", "n2", "n3");
       cluster.awaitSameHead(ORDERS, MESSAGES);
       publishMore(cluster, lost);
@@ -236,8 +236,8 @@ class ReplicaMovesTest {
 
       // Wait until the replica serves; its head is still 0 just after the marker is removed.
       var shard = cluster.node("n3").ratis.shards().of(ORDERS);
-      await().atMost(ThreeReplicas.TIMEOUT).until(shard::servesLocally);
-      assertThat(shard.localHead(ORDERS)).isEqualTo(20);
+      await().atMost(ThreeReplicas.TIMEOUT).until(shard.status()::servesLocally);
+      assertThat(shard.reads().localHead(ORDERS)).isEqualTo(20);
       assertThat(mark).doesNotExist();
     }
   }
@@ -329,14 +329,16 @@ class ReplicaMovesTest {
         }
         cluster.place(List.of(List.of(leader, others.get(1), "n4")));
         // Ratis has deregistered the replica, but waits for its last entries to be applied.
-        await().atMost(ThreeReplicas.TIMEOUT).until(() -> removed.shard(0).status().term() == 0);
+        await()
+            .atMost(ThreeReplicas.TIMEOUT)
+            .until(() -> removed.shard(0).status().replica().term() == 0);
       } finally {
         removed.applying.unlock();
       }
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> removed.shard(0).status().role() == Role.ABSENT);
+          .until(() -> removed.shard(0).status().replica().role() == Role.ABSENT);
     }
   }
 

@@ -47,10 +47,10 @@ class SlowFollowerTest {
         for (int i = 0; i < PUBLISHES; i++) {
           leader.publish(ORDERS, "x".repeat(MIB));
         }
-        long last = leader.shard(0).status().commitIndex();
+        long last = leader.shard(0).status().replica().commitIndex();
         await()
             .atMost(ThreeReplicas.TIMEOUT)
-            .until(() -> slow.shard(0).status().commitIndex() >= last);
+            .until(() -> slow.shard(0).status().replica().commitIndex() >= last);
 
         assertThat(usedBytes() - before).isLessThan(PUBLISHES * MIB * 3L / 4);
       } finally {

@@ -152,7 +152,10 @@ final class ThreeReplicas implements AutoCloseable {
                   .containsExactlyInAnyOrder(ids);
               assertThat(
                       running().stream()
-                          .filter(n -> n.shard(shard).status().role() != ReplicaStatus.Role.ABSENT)
+                          .filter(
+                              n ->
+                                  n.shard(shard).status().replica().role()
+                                      != ReplicaStatus.Role.ABSENT)
                           .map(n -> n.id))
                   .containsExactlyInAnyOrder(ids);
             });
@@ -185,7 +188,8 @@ final class ThreeReplicas implements AutoCloseable {
         .until(
             () ->
                 nodeById.values().stream()
-                    .filter(n -> n.shard(shard).status().role() == ReplicaStatus.Role.LEADER)
+                    .filter(
+                        n -> n.shard(shard).status().replica().role() == ReplicaStatus.Role.LEADER)
                     .map(n -> n.id)
                     .findFirst()
                     .orElse(""),
@@ -201,7 +205,8 @@ final class ThreeReplicas implements AutoCloseable {
         .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .ignoreExceptionsInstanceOf(CompletionException.class)
-        .untilAsserted(() -> node(awaitLeader(shard)).shard(shard).propose(command).join());
+        .untilAsserted(
+            () -> node(awaitLeader(shard)).shard(shard).writer().propose(command).join());
   }
 
   /** Waits until every running node has applied a subject's messages up to {@code head}. */
@@ -210,7 +215,7 @@ final class ThreeReplicas implements AutoCloseable {
       await()
           .atMost(TIMEOUT)
           .ignoreExceptions()
-          .until(() -> node.ratis.shards().of(subject).localHead(subject) == head);
+          .until(() -> node.ratis.shards().of(subject).reads().localHead(subject) == head);
     }
   }
 
@@ -331,7 +336,7 @@ final class ThreeReplicas implements AutoCloseable {
     }
 
     @Nullable String body(Subject subject, long id) {
-      StoredMessage message = ratis.shards().of(subject).fetch(subject, id).join();
+      StoredMessage message = ratis.shards().of(subject).reads().fetch(subject, id).join();
       try {
         return org.raftbroker.proto.MessageResponse.parseFrom(message.frame())
             .getBody()

@@ -20,7 +20,12 @@ final class ReplicaHealthTest {
   ReplicaHealthTest(@TempDir Path directory) throws IOException {
     health =
         new ReplicaHealth(
-            "n1", new Leader(), new Disk(directory, new DiskConfig(16 << 20, 0)), 2_000, 250);
+            "n1",
+            new Leader(),
+            new Disk(directory, new DiskConfig(16 << 20, 0)),
+            System::nanoTime,
+            2_000,
+            250);
   }
 
   /** Such a voter may lack only a few large entries, but a quorum that needs it cannot commit. */

@@ -1,7 +1,10 @@
 package org.raftbroker.server.cluster;
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +33,7 @@ public final class PlacementDriver {
   private static final long CHANGE_SECONDS = 15;
 
   private final PlacementController controller;
+  private final IntFunction<@Nullable Set<String>> settledVoters;
   private final MapEditor editor;
   private final BooleanSupplier leadsTheMap;
   private final Membership membership;
@@ -47,7 +51,8 @@ public final class PlacementDriver {
       BooleanSupplier leadsTheMap,
       IntFunction<@Nullable Set<String>> settledVoters,
       Membership membership) {
-    this.controller = new PlacementController(config.maxMoves(), settledVoters);
+    this.controller = new PlacementController(config.maxMoves());
+    this.settledVoters = settledVoters;
     this.editor = editor;
     this.leadsTheMap = leadsTheMap;
     this.membership = membership;
@@ -68,10 +73,7 @@ public final class PlacementDriver {
     CurrentMap.Versioned before = editor.current().get();
 
     ClusterMap next =
-        before.version() == 0
-            ? before.map()
-            : controller.next(
-                withoutScaledAway(before.map()), membership.addresses().unreachable().keySet());
+        before.version() == 0 ? before.map() : decide(withoutScaledAway(before.map()));
     if (before.version() > 0 && next.equals(before.map())) {
       requireNoHeldDeparture(next);
       return;
@@ -84,6 +86,15 @@ public final class PlacementDriver {
     if (after.equals(next)) {
       logChanges(before.map(), next);
     }
+  }
+
+  private ClusterMap decide(ClusterMap map) {
+    Set<String> unreachable = membership.addresses().unreachable().keySet();
+    Map<Integer, Set<String>> voters = new HashMap<>();
+    for (int shard : controller.shardsToQuery(map, unreachable)) {
+      Optional.ofNullable(settledVoters.apply(shard)).ifPresent(ids -> voters.put(shard, ids));
+    }
+    return controller.next(map, unreachable, voters);
   }
 
   /**

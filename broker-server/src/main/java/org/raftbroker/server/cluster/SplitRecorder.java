@@ -42,7 +42,7 @@ public final class SplitRecorder {
       periodsBehind = 0;
       return;
     }
-    boolean leadsParent = shards.all().get(layout.parentOf(recorded).number()).leads();
+    boolean leadsParent = shards.all().get(layout.parentOf(recorded).number()).status().leads();
     if (leadsParent || ++periodsBehind >= PERIODS_FOR_OTHERS) {
       var unused =
           editor.change(map -> map.withShards(layout)).get(CHANGE_SECONDS, TimeUnit.SECONDS);

@@ -9,7 +9,6 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
 import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
 /**
@@ -78,7 +77,10 @@ record ShardCollector(Shards shards) implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
     List<ReplicaStatus> statuses =
-        shards.all().stream().map(Shard::status).filter(status -> !status.isAbsent()).toList();
+        shards.all().stream()
+            .map(shard -> shard.status().replica())
+            .filter(status -> !status.isAbsent())
+            .toList();
     return new MetricSnapshots(METRICS.stream().map(metric -> metric.of(statuses)).toList());
   }
 }

@@ -73,9 +73,9 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     if (closed || followed == null) {
       return;
     }
-    if (!followed.servesLocally()) {
+    if (!followed.status().servesLocally()) {
       end(Status.UNAVAILABLE.withDescription("this node's replica is no longer serving"));
-    } else if (followed.hasLeaderContact() && call.isReady()) {
+    } else if (followed.status().hasLeaderContact() && call.isReady()) {
       call.sendMessage(FollowResponse.getDefaultInstance());
     }
   }

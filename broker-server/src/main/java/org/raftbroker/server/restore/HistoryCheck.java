@@ -78,7 +78,7 @@ public final class HistoryCheck {
             Reason.ARCHIVE_NOT_OPEN,
             "this node has just started, and needs a quorum to compare its log with the databases;"
                 + " retry later");
-    held.forEach(shard -> shard.fence(starting));
+    held.forEach(shard -> shard.admission().fence(starting));
   }
 
   /** Returns the reason why clients must not use this node, if any. */
@@ -86,7 +86,7 @@ public final class HistoryCheck {
     if (!fence.isEmpty()) {
       return Optional.of(new Condition(Condition.Type.FENCED, fence));
     }
-    return held.stream().allMatch(ReplicatedShard::isLeaderless)
+    return held.stream().allMatch(shard -> shard.status().isLeaderless())
         ? Optional.empty()
         : Optional.of(
             new Condition(
@@ -122,7 +122,9 @@ public final class HistoryCheck {
     if (!fence.isEmpty()) {
       shards
           .all()
-          .forEach(shard -> shard.fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, fence)));
+          .forEach(
+              shard ->
+                  shard.admission().fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, fence)));
       // Without an archive ID, the databases may be another cluster's, and a restart can correct
       // that.
       if (current.fence().isEmpty() && !current.archiveId().isEmpty()) {
@@ -147,7 +149,7 @@ public final class HistoryCheck {
       boolean isDecided =
           failure != null || !open.contains(shard) || verified.contains(shard.number());
       if (isDecided && fence.isEmpty() && held.contains(shard)) {
-        shard.fence(null);
+        shard.admission().fence(null);
         held.remove(shard);
       }
     }
@@ -155,14 +157,16 @@ public final class HistoryCheck {
 
   private boolean isDue(ReplicatedShard shard) {
     if (held.contains(shard)) {
-      return !shard.isLeaderless();
+      return !shard.status().isLeaderless();
     }
     boolean isNew = failure == null && !verified.contains(shard.number());
-    return (isNew || waiter.nanoTime() - dueNanos >= 0) && shard.leads() && ownsArchive(shard);
+    return (isNew || waiter.nanoTime() - dueNanos >= 0)
+        && shard.status().leads()
+        && ownsArchive(shard);
   }
 
   static boolean ownsArchive(ReplicatedShard shard) {
-    return shard.servesLocally()
+    return shard.status().servesLocally()
         && shard.reader().archive().open()
         && !shard.reader().retention().isDrill();
   }

@@ -114,7 +114,7 @@ public final class MetadataSnapshots {
   private List<ReplicatedShard> sendHeartbeats() {
     List<ReplicatedShard> led =
         shards.all().stream()
-            .filter(shard -> shard.leads() && HistoryCheck.ownsArchive(shard))
+            .filter(shard -> shard.status().leads() && HistoryCheck.ownsArchive(shard))
             .toList();
     if (led.isEmpty()
         || history.isFenced()
@@ -168,7 +168,7 @@ public final class MetadataSnapshots {
   private void complete(ReplicatedShard shard, long archivedMillis) {
     Pending next = pending.remove(shard);
     if (next == null
-        || !next.term.equals(shard.leadingTerm())
+        || !next.term.equals(shard.status().leadingTerm())
         || !next.snapshot.range().equals(range(shard))) {
       return; // another leader may have saved a newer snapshot, or a split may have hidden rows
     }
@@ -189,7 +189,7 @@ public final class MetadataSnapshots {
   }
 
   private Pending take(ReplicatedShard shard, long confirmedMillis) {
-    OptionalLong term = shard.leadingTerm();
+    OptionalLong term = shard.status().leadingTerm();
     HashRange range = range(shard);
     long logMillis = shard.reader().lastTimeMillis();
     Set<String> existing = tables.pageHashes(range);
@@ -210,6 +210,6 @@ public final class MetadataSnapshots {
         logMillis < confirmedMillis
             ? logMillis + 1
             : logMillis, // a recent millisecond may get more entries
-        shard.status().appliedIndex());
+        shard.status().replica().appliedIndex());
   }
 }

@@ -24,7 +24,7 @@ final class ReadBarriers {
       waiter.await(
           CompletableFuture.allOf(
               shards.stream()
-                  .map(shard -> shard.readBarrier().thenRun(() -> passed.add(shard)))
+                  .map(shard -> shard.reads().readBarrier().thenRun(() -> passed.add(shard)))
                   .toArray(CompletableFuture[]::new)),
           TIMEOUT);
       return shards;

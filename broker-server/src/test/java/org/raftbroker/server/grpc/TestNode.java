@@ -34,6 +34,7 @@ import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.raft.ForwardedSubmissions;
+import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
@@ -142,7 +143,13 @@ public final class TestNode implements AutoCloseable {
     var broadcast = new PeerBroadcast(delivery, patterns, peers, InstantSource.system());
     this.peerService =
         new PeerService(
-            applying(shards), shards.all(), shards, broadcast, dispatchers, matches, loops);
+            applying(shards),
+            shards.all().stream().map(Shard::reads).toList(),
+            shards,
+            broadcast,
+            dispatchers,
+            matches,
+            loops);
     var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
     var editor = new MapEditor(map, shards.get(CurrentMap.SHARD)::submit);
     var policy = new CurrentPolicy(editor);

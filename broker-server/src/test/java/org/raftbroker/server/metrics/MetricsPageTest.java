@@ -45,7 +45,7 @@ class MetricsPageTest {
             new Dispatchers(leader.shards, leader, leader.timer, 1 << 20, 24 << 20)) {
       Group group =
           new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, Progress.NONE);
-      leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
+      leader.shard.writer().propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers
           .get(0)
           .ask(

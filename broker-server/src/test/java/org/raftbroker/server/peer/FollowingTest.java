@@ -128,7 +128,7 @@ final class FollowingTest {
     outside.lag(ORDERS);
     publish(ORDERS, 1);
 
-    assertThat(outside.shards.of(ORDERS).fetch(ORDERS, 1).join().id()).isEqualTo(1);
+    assertThat(outside.shards.of(ORDERS).reads().fetch(ORDERS, 1).join().id()).isEqualTo(1);
   }
 
   @Test
@@ -211,29 +211,31 @@ final class FollowingTest {
       replica(node, ORDERS).shard.reserve(ORDERS, 2).join();
     }
 
-    StoredMessage third = shard.fetch(ORDERS, 3).join();
+    StoredMessage third = shard.reads().fetch(ORDERS, 3).join();
     assertThat(third.id()).isEqualTo(3);
     assertThat(third.frame()).isIn(frame(first, 3), frame(second, 3));
-    assertThat(reason(() -> shard.fetch(ORDERS, 6).join())).isEqualTo(Reason.ID_RESERVED);
-    assertThat(reason(() -> shard.fetch(ORDERS, 8).join())).isEqualTo(Reason.ID_NOT_PUBLISHED);
-    assertThat(shard.bounds(ORDERS, true).join()).isEqualTo(new SubjectBounds(1, 7));
-    MessageRange run = shard.read(ORDERS, 2, 1, 7).join();
+    assertThat(reason(() -> shard.reads().fetch(ORDERS, 6).join())).isEqualTo(Reason.ID_RESERVED);
+    assertThat(reason(() -> shard.reads().fetch(ORDERS, 8).join()))
+        .isEqualTo(Reason.ID_NOT_PUBLISHED);
+    assertThat(shard.reads().bounds(ORDERS, true).join()).isEqualTo(new SubjectBounds(1, 7));
+    MessageRange run = shard.reads().read(ORDERS, 2, 1, 7).join();
     assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(2L);
     assertThat(run.completeTo()).isEqualTo(2);
-    assertThat(shard.firstIdAtOrAfter(ORDERS, 0).join()).isEqualTo(1);
-    assertThat(shard.firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join())
-        .isEqualTo(replica(first, ORDERS).shard.firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join());
-    KnownSubject known = shard.describe(ORDERS).join();
+    assertThat(shard.reads().firstIdAtOrAfter(ORDERS, 0).join()).isEqualTo(1);
+    assertThat(shard.reads().firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join())
+        .isEqualTo(
+            replica(first, ORDERS).shard.reads().firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join());
+    KnownSubject known = shard.reads().describe(ORDERS).join();
     assertThat(known).isNotNull();
     assertThat(known.settings().maxBodyBytes()).isEqualTo(10);
     assertThat(known.settings().maxMessages()).isEqualTo(100);
     assertThat(known.state().lastId()).isEqualTo(7);
     assertThat(known.state()).isIn(state(first), state(second));
-    assertThat(shard.describe(new Subject("unknown")).join()).isNull();
-    assertThat(shard.subjects("ord", "", 10).join())
+    assertThat(shard.reads().describe(new Subject("unknown")).join()).isNull();
+    assertThat(shard.reads().subjects("ord", "", 10).join())
         .extracting(KnownSubject::subject)
         .containsExactly(ORDERS);
-    ReceivingClient.awaitUntil(() -> shard.maxBodyBytes(ORDERS) == 10);
+    ReceivingClient.awaitUntil(() -> shard.reads().maxBodyBytes(ORDERS) == 10);
     assertThat(shard.publish(List.of(message())).join().id(0)).isEqualTo(8);
   }
 
@@ -241,13 +243,13 @@ final class FollowingTest {
   void readsFailOverUntilNoReplicaIsLeft() {
     publish(ORDERS, 1);
     Shard shard = outside.shards.of(ORDERS);
-    assertThat(shard.fetch(ORDERS, 1).join().id()).isEqualTo(1);
+    assertThat(shard.reads().fetch(ORDERS, 1).join().id()).isEqualTo(1);
 
     close(first);
-    assertThat(shard.fetch(ORDERS, 1).join().id()).isEqualTo(1);
+    assertThat(shard.reads().fetch(ORDERS, 1).join().id()).isEqualTo(1);
     close(second);
 
-    assertThat(shard.fetch(ORDERS, 1))
+    assertThat(shard.reads().fetch(ORDERS, 1))
         .failsWithin(Duration.ofMillis(3 * NodeWithoutReplicas.TIMEOUT_MILLIS))
         .withThrowableThat()
         .withCauseInstanceOf(BrokerException.class)
@@ -295,11 +297,11 @@ final class FollowingTest {
   }
 
   private byte[] frame(TestNode node, long id) {
-    return replica(node, ORDERS).shard.fetch(ORDERS, id).join().frame();
+    return replica(node, ORDERS).shard.reads().fetch(ORDERS, id).join().frame();
   }
 
   private Object state(TestNode node) {
-    KnownSubject known = replica(node, ORDERS).shard.describe(ORDERS).join();
+    KnownSubject known = replica(node, ORDERS).shard.reads().describe(ORDERS).join();
     return known == null ? "unknown" : known.state();
   }
 

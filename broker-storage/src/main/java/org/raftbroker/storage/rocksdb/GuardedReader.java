@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.NotServedException;
 import org.raftbroker.storage.StoreException;
 
 /**
@@ -69,7 +70,8 @@ public final class GuardedReader extends RocksShardReader {
           T response = action.apply(current);
           // Check the hash range after the read, because a split may be applied during the read.
           if (!current.split.range().contains(subject)) {
-            throw new StoreException("a split has moved \"" + subject + "\" out of shard " + shard);
+            throw new NotServedException(
+                "a split has moved \"" + subject + "\" out of shard " + shard);
           }
           return response;
         });
@@ -81,7 +83,7 @@ public final class GuardedReader extends RocksShardReader {
     List<T> response = readIfServed(current -> Collections.singletonList(action.apply(current)));
     if (response == null) {
       String why = problem.get();
-      throw new StoreException(
+      throw new NotServedException(
           "shard " + shard + " is not served by this node" + (why == null ? " yet" : ": " + why));
     }
     return response.get(0);

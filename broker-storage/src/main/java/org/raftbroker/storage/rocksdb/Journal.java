@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.JournalReader;
+import org.raftbroker.storage.ShardPhase;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -67,8 +67,7 @@ final class Journal {
     boolean adopts =
         !changes.subjects().isEmpty()
             && changes.archive().incarnation().number() != 0
-            && !changes.archive().open()
-            && changes.level() < FeatureLevel.ISOLATION;
+            && ShardPhase.of(changes.archive(), changes.level()) == ShardPhase.NEW;
     if (adopts) {
       // Restart the journal at this entry, because the archive has messages that were never in this
       // log.

@@ -150,17 +150,17 @@ final class Engine
   private void finalizeUpgrade() {
     for (ReplicatedShard shard : shards.all()) {
       if (cluster.world.nanos() >= cluster.finalizeAtNanos
-          && shard.leads()
+          && shard.status().leads()
           && shard.reader().level() < FeatureLevel.supported()) {
-        var unused = shard.propose(Command.raiseLevel(FeatureLevel.supported()));
+        var unused = shard.writer().propose(Command.raiseLevel(FeatureLevel.supported()));
       }
     }
   }
 
   private void removeExpired() {
     for (ReplicatedShard shard : shards.all()) {
-      if (shard.leads() && shard.reader().hasRemovable(node.millis())) {
-        var unused = shard.propose(Command.expire(100));
+      if (shard.status().leads() && shard.reader().hasRemovable(node.millis())) {
+        var unused = shard.writer().propose(Command.expire(100));
       }
     }
   }
@@ -235,7 +235,9 @@ final class Engine
   @Override
   public CompletableFuture<List<Outcome>> forward(
       String memberId, int shard, List<Submission> submissions) {
-    return call(memberId, other -> Shards.get(other.shards.all(), shard).submit(submissions));
+    return call(
+        memberId,
+        other -> Shards.get(other.shards.all(), shard).writer().submitForwarded(submissions));
   }
 
   @Override

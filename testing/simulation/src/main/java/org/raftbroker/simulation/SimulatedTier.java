@@ -101,9 +101,11 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
 
   private void step(SimulatedProcess process, ReplicatedShard shard, ShardTier tier) {
     long waitNanos = ofMillis(100).toNanos();
-    if (process.isRunning() && shard.leads() && shard.reader().level() < FeatureLevel.ISOLATION) {
-      var unused = shard.propose(Command.raiseLevel(FeatureLevel.ISOLATION));
-    } else if (process.isRunning() && shard.servesLocally()) {
+    if (process.isRunning()
+        && shard.status().leads()
+        && shard.reader().level() < FeatureLevel.ISOLATION) {
+      var unused = shard.writer().propose(Command.raiseLevel(FeatureLevel.ISOLATION));
+    } else if (process.isRunning() && shard.status().servesLocally()) {
       waitNanos = tier.step();
       var unused = Thread.interrupted(); // clear the flag set by a simulated kill
     }

@@ -73,8 +73,7 @@ final class PlantedBugsTest {
         "!report.isCatchingUp()",
         "true",
         "before its replacement has caught up"),
-    DELETION_WITHOUT_A_LEADER(
-        REPLICAS, "mayBeRemoved && isRemoved()", "mayBeRemoved", "the last good copy is deleted"),
+    DELETION_WITHOUT_A_LEADER(REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted"),
     DEPOSED_LEADER_IS_TRUSTED(
         REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log"),
     UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit"),
@@ -146,8 +145,7 @@ final class PlantedBugsTest {
         "lease.getAttempt() >= cursors.group().settings().getMaxAttempts()",
         "true",
         "a dead letter has attempts left"),
-    NO_BACKOFF(
-        DISPATCH + "Leases", "cursors.group().backoffMillis(attempt)", "0", "a retry is early"),
+    NO_BACKOFF(DISPATCH + "Cursors", "group.backoffMillis(attempt)", "0", "a retry is early"),
     NO_PAUSE(
         DISPATCH + "GroupQueue",
         "!group().settings().getPaused() &&",
@@ -167,7 +165,7 @@ final class PlantedBugsTest {
     SUBJECTS_HAVE_NO_LIMIT(
         DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects"),
     A_NEW_SHARD_DOES_NOT_WAIT(
-        "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
+        "broker-raft/src/main/java/org/raftbroker/raft/SplitHandOff",
         "child.awaitsParent = true;",
         "",
         "a publish overtakes"),

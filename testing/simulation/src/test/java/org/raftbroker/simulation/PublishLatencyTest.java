@@ -59,7 +59,9 @@ final class PublishLatencyTest {
         shard
             .publish(List.of(message))
             .thenRun(
-                () -> (shard.leads() ? atLeader : atFollowers).add(world.nanos() - startNanos));
+                () ->
+                    (shard.status().leads() ? atLeader : atFollowers)
+                        .add(world.nanos() - startNanos));
   }
 
   private static double medianMillis(List<Long> nanos) {

@@ -82,7 +82,7 @@ final class StorageTierTest {
     loseAnOrder();
 
     tier.archive.lose(INVOICES, 1);
-    assertLost(leader().fetch(INVOICES, 1));
+    assertLost(leader().reads().fetch(INVOICES, 1));
     world.run(ofSeconds(1));
 
     assertThat(tier.lost())
@@ -99,9 +99,9 @@ final class StorageTierTest {
 
     tier.archive.damage(ORDERS, 2);
 
-    assertLost(leader().fetch(ORDERS, 2));
-    assertLost(leader().read(ORDERS, 2, 1 << 20, 0));
-    assertThat(join(leader().read(ORDERS, 1, 1 << 20, 0)).messages())
+    assertLost(leader().reads().fetch(ORDERS, 2));
+    assertLost(leader().reads().read(ORDERS, 2, 1 << 20, 0));
+    assertThat(join(leader().reads().read(ORDERS, 1, 1 << 20, 0)).messages())
         .extracting(StoredMessage::id)
         .containsExactly(1L);
     await(() -> tier.lost().contains(new LostRange(ORDERS, 2, 2)));
@@ -193,7 +193,7 @@ final class StorageTierTest {
   private void loseAnOrder() {
     publishAndEvict(ORDERS);
     tier.archive.lose(ORDERS, 2);
-    assertLost(leader().fetch(ORDERS, 2));
+    assertLost(leader().reads().fetch(ORDERS, 2));
     world.run(ofSeconds(20));
     assertThat(tier.lost()).containsExactly(new LostRange(ORDERS, 2, 2));
   }
@@ -218,7 +218,7 @@ final class StorageTierTest {
   private Engine leaderEngine() {
     return cluster.nodes.stream()
         .map(Node::engine)
-        .filter(engine -> engine.shards.all().get(0).leads())
+        .filter(engine -> engine.shards.all().get(0).status().leads())
         .findAny()
         .orElseThrow();
   }

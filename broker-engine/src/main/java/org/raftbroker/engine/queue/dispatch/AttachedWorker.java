@@ -117,12 +117,11 @@ final class AttachedWorker {
     return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
   }
 
-  /**
-   * Returns whether the worker's leases are recorded in the log, so that they do not depend on its
-   * link.
-   */
-  boolean isDurable() {
-    return attach.getDurable();
+  LeaseKind leaseKind() {
+    if (!attach.getDurable()) {
+      return LeaseKind.SESSION;
+    }
+    return pulls() ? LeaseKind.PULLED : LeaseKind.DURABLE;
   }
 
   /** Returns the lease duration of a {@code Pull} call, or 0 for other workers. */

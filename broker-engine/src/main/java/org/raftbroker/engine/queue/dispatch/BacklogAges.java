@@ -107,7 +107,7 @@ final class BacklogAges {
     var unused =
         task.track(
                 () -> {
-                  if (shard.leads()) {
+                  if (shard.status().leads()) {
                     groups.addAll(shard.reader().groups("", Integer.MAX_VALUE));
                   }
                   groups.removeIf(group -> group.progress().backlog() == 0);
@@ -200,7 +200,7 @@ final class BacklogAges {
     CompletableFuture<Long> firstId =
         cursor.isStarted()
             ? CompletableFuture.completedFuture(firstOpenId)
-            : shard.localFirstId(subject, group.startMillis());
+            : shard.local().firstIdNow(subject, group.startMillis());
     return (firstId.isDone()
             ? firstId.thenCompose(id -> read(subject, id))
             : firstId.thenComposeAsync(id -> read(subject, id), threads))
@@ -227,6 +227,6 @@ final class BacklogAges {
     StoredMessage stored = shard.reader().message(subject, fromId);
     return stored != null
         ? CompletableFuture.completedFuture(List.of(stored))
-        : shard.readLocal(subject, fromId, 1).thenApply(MessageRange::messages);
+        : shard.local().readNow(subject, fromId, 1).thenApply(MessageRange::messages);
   }
 }

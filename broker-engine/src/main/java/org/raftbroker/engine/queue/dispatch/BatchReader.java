@@ -84,7 +84,7 @@ final class BatchReader {
   /** Returns whether the node has memory for this group to read a message now. */
   boolean mayRead(SubjectQueue queue, long id) {
     return !payloads.isFull()
-        && (!archiveReads.isFull() || term.shard.isStoredLocally(queue.subject, id));
+        && (!archiveReads.isFull() || term.shard.reads().isStoredLocally(queue.subject, id));
   }
 
   /** Charges a read to the memory budget until the dispatcher's thread consumes the result. */
@@ -160,7 +160,7 @@ final class BatchReader {
       await(
           queue,
           next.id(),
-          term.shard.localFirstId(queue.subject, startMillis),
+          term.shard.local().firstIdNow(queue.subject, startMillis),
           startId -> start(queue, startId));
       return List.of();
     }
@@ -231,7 +231,7 @@ final class BatchReader {
     return counted(
             resent != null
                 ? completedFuture(new MessageRange(List.of(resent), id))
-                : term.shard.readLocal(queue.subject, id, 1))
+                : term.shard.local().readNow(queue.subject, id, 1))
         .thenApply(read -> read.messages().stream().filter(found -> found.id() == id).findFirst());
   }
 
@@ -307,7 +307,7 @@ final class BatchReader {
     await(
         queue,
         id,
-        counted(term.shard.readLocal(queue.subject, id, maxBytes)),
+        counted(term.shard.local().readNow(queue.subject, id, maxBytes)),
         read -> {
           long foundId =
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();

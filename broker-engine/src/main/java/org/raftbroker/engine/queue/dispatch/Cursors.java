@@ -8,6 +8,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.SettleStatus;
 
 /**
  * Advances one group's cursors. Each update is applied in memory immediately, and written to the
@@ -137,6 +138,29 @@ final class Cursors {
           }
           then.accept(result.isApplied());
         });
+  }
+
+  /**
+   * Proposes a cursor update for an ID that is marked as taken. The ID stays excluded from other
+   * batches until the update is committed.
+   */
+  void settle(SubjectQueue queue, Step step, Consumer<SettleStatus> response) {
+    advance(
+        queue,
+        step,
+        applied -> {
+          queue.requeue(step.id());
+          response.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
+        });
+  }
+
+  /**
+   * Returns the backoff with jitter, so that messages that failed together are not retried
+   * together.
+   */
+  long backoffMillis(int attempt) {
+    long millis = group.backoffMillis(attempt);
+    return millis + term.thread.random().nextLong(millis / 4 + 1);
   }
 
   /** Proposes an administrative change: a seek, drop or resend. */

@@ -131,7 +131,9 @@ public final class Dispatcher {
     GroupQueues served = queues;
     Map<String, GroupState> inMemory = served == null ? Map.of() : served.states();
     try {
-      return (shard.leads() ? shard.reader().groups("", Integer.MAX_VALUE) : List.<Group>of())
+      return (shard.status().leads()
+              ? shard.reader().groups("", Integer.MAX_VALUE)
+              : List.<Group>of())
           .stream()
               .map(
                   group ->

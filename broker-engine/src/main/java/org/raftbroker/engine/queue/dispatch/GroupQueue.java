@@ -63,6 +63,7 @@ final class GroupQueue {
   private final BatchReader reader;
   private final Sessions sessions;
   private final Workers workers;
+  private final DeadLetters deadLetters;
   private final Leases leases;
   private final Suspects suspects;
   private final long createdNanos;
@@ -93,7 +94,8 @@ final class GroupQueue {
     this.reader = new BatchReader(term, cursors, scheduler, payloads, archiveReads);
     this.sessions = new Sessions(term, group);
     this.workers = new Workers(term, sessions, wake);
-    this.leases = new Leases(term, cursors, reader, workers, resources);
+    this.deadLetters = new DeadLetters(term, cursors, reader, resources);
+    this.leases = new Leases(term, cursors, reader, workers, deadLetters);
     this.suspects = new Suspects(term, cursors, reader, workers, leases);
     this.createdNanos = term.nanos();
     this.usedNanos = createdNanos;
@@ -196,7 +198,7 @@ final class GroupQueue {
     boolean mayLease = mayLease();
     countTransit(workers.transitBytes(term.nanos()));
     if (!proposer.isFull()) {
-      leases.storeNextDeadLetter();
+      deadLetters.storeNext();
     }
     suspects.serve(this::mayLease);
     boolean hasMore = false;
@@ -253,7 +255,7 @@ final class GroupQueue {
         return turns > 0 && scheduler.mustLoad(nowMillis);
       }
       AttachedWorker worker = workers.first();
-      int maxSize = worker.isDurable() ? 1 : group().settings().getMaxBatchSize();
+      int maxSize = worker.leaseKind().isDurable() ? 1 : group().settings().getMaxBatchSize();
       List<StoredMessage> batch = reader.read(subject, maxSize, nowMillis);
       if (!batch.isEmpty() && subject.wasPulled(batch.get(0).id())) {
         leases.expireInherited(subject, batch.get(0).id());
@@ -285,7 +287,11 @@ final class GroupQueue {
     leases.expire(pausedNanos);
     proposer.expedite();
     scheduler.tick(term.millis());
-    if (!workers.isEmpty() || !leases.isEmpty() || !proposer.isIdle() || !reader.isIdle()) {
+    if (!workers.isEmpty()
+        || !leases.isEmpty()
+        || !deadLetters.isEmpty()
+        || !proposer.isIdle()
+        || !reader.isIdle()) {
       usedNanos = nowNanos;
     }
     wake.run();
@@ -401,7 +407,7 @@ final class GroupQueue {
   void close(BrokerException reason) {
     cursors.close();
     workers.close(reason);
-    leases.close();
+    deadLetters.close();
     payloads.close();
     archiveReads.close();
   }

@@ -11,6 +11,7 @@ import org.raftbroker.proto.Lease;
 /** The leases of one batch that are not settled yet. Owned by {@link Leases}. */
 final class HeldBatch {
   final long token;
+  final LeaseKind kind;
 
   /** The leases in settlement order. Only the first lease's timeout is running. */
   final Deque<Lease> leases;
@@ -44,16 +45,9 @@ final class HeldBatch {
 
   HeldBatch(long token, SubjectQueue queue, List<Lease> leases) {
     this.token = token;
+    this.kind = LeaseKind.of(token);
     this.queue = queue;
     this.leases = new ArrayDeque<>(leases);
-  }
-
-  /**
-   * Returns whether the lease is recorded in the log, so that it outlives its worker and this
-   * leader.
-   */
-  boolean isDurable() {
-    return LeaderTerm.isDurable(token);
   }
 
   /** Returns the subject queue. Valid only while the batch has leases. */
@@ -71,7 +65,7 @@ final class HeldBatch {
    * Returns whether the message is charged a failed attempt if the lease ends without a settlement.
    */
   boolean countsAsAttempt() {
-    return LeaderTerm.isPulled(token)
+    return kind == LeaseKind.PULLED
         || (isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart()));
   }
 

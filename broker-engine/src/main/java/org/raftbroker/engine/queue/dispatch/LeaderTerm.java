@@ -81,7 +81,7 @@ final class LeaderTerm {
 
   /** Returns a new term, or null if this node is not the leader. */
   static @Nullable LeaderTerm begin(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
-    OptionalLong raftTerm = shard.leadingTerm();
+    OptionalLong raftTerm = shard.status().leadingTerm();
     try {
       return raftTerm.isEmpty() ? null : new LeaderTerm(shard, raftTerm.getAsLong(), clock, thread);
     } catch (StoreException e) {
@@ -93,7 +93,7 @@ final class LeaderTerm {
    * Ends the term if this node has lost leadership, and returns whether the term is still active.
    */
   boolean continues() {
-    if (!over && !shard.leadingTerm().equals(OptionalLong.of(raftTerm))) {
+    if (!over && !shard.status().leadingTerm().equals(OptionalLong.of(raftTerm))) {
       end("its leader has changed");
     }
     return keepsItsSubjects();
@@ -177,21 +177,10 @@ final class LeaderTerm {
         });
   }
 
-  /** Returns a new token, whose two lowest bits record the kind of lease. */
-  long nextToken(boolean isDurable, boolean isPulled) {
+  long nextToken(LeaseKind kind) {
     return tokenPrefix << BATCH_BITS
-        | ((++batches << 2) & ((1L << BATCH_BITS) - 1))
-        | (isPulled ? 2 : 0)
-        | (isDurable ? 1 : 0);
-  }
-
-  /** Returns whether a lease is a visibility timeout, which is always durable. */
-  static boolean isPulled(long token) {
-    return (token & 3) == 3;
-  }
-
-  static boolean isDurable(long token) {
-    return (token & 1) == 1;
+        | ((++batches << LeaseKind.BITS) & ((1L << BATCH_BITS) - 1))
+        | kind.tag;
   }
 
   boolean hasGranted(long token) {
@@ -209,7 +198,7 @@ final class LeaderTerm {
    * commit.
    */
   void propose(Command command, Consumer<Outcome> committed) {
-    CompletableFuture<Outcome> proposal = shard.propose(command);
+    CompletableFuture<Outcome> proposal = shard.writer().propose(command);
     CompletableFuture<Runnable> reaction =
         proposal.handle(
             (outcome, failure) ->

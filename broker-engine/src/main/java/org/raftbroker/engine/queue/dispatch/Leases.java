@@ -3,16 +3,12 @@ package org.raftbroker.engine.queue.dispatch;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.UnsafeByteOperations;
-import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -21,13 +17,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
-import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.Lease;
-import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
-import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
@@ -38,13 +31,12 @@ import org.raftbroker.proto.peer.SettleStatus;
  * dispatcher's thread.
  */
 final class Leases {
-  private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
   /**
    * The heap usage per lease (assuming a typical subject name) and per batch (excluding its
    * leases).
    */
-  private static final int LEASE_BYTES = 200;
+  static final int LEASE_BYTES = 200;
 
   private static final int BATCH_BYTES = 250;
 
@@ -54,30 +46,14 @@ final class Leases {
    */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
-  /**
-   * The minimum retry delay for a message that cannot be dead-lettered because its tenant is over
-   * quota.
-   */
-  private static final long OVER_QUOTA_DELAY_MILLIS = 5_000;
-
   private static final String EXPIRED = "the lease expired";
-  private static final String OVER_QUOTA =
-      "not dead-lettered, because the tenant's dead letters have reached its quota of stored bytes; drop dead letters, or raise the quota";
 
   private final LeaderTerm term;
-  private final NodeResources resources;
+  private final DeadLetters deadLetters;
   private final Cursors cursors;
   private final BatchReader reader;
   private final Workers workers;
   private final Map<Long, HeldBatch> batches = new HashMap<>();
-
-  // Dead letters whose content has not been read yet. They are read one at a time, because each may
-  // be several megabytes.
-  private final Queue<PendingLetter> pendingLetters = new ArrayDeque<>();
-  private boolean readsContent;
-
-  private record PendingLetter(
-      SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> response) {}
 
   private int expiring;
   private int inFlight;
@@ -88,8 +64,8 @@ final class Leases {
       Cursors cursors,
       BatchReader reader,
       Workers workers,
-      NodeResources resources) {
-    this.resources = resources;
+      DeadLetters deadLetters) {
+    this.deadLetters = deadLetters;
     this.term = term;
     this.cursors = cursors;
     this.reader = reader;
@@ -113,7 +89,7 @@ final class Leases {
   }
 
   boolean isEmpty() {
-    return batches.isEmpty() && pendingLetters.isEmpty();
+    return batches.isEmpty();
   }
 
   /** Returns the batches that have leases, the oldest first. */
@@ -126,7 +102,7 @@ final class Leases {
   /** Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes. */
   int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
     Group group = cursors.group();
-    long token = term.nextToken(worker.isDurable(), worker.pulls());
+    long token = term.nextToken(worker.leaseKind());
     DispatchedBatch.Builder content =
         DispatchedBatch.newBuilder()
             .setLeaseMillis(group.settings().getLeaseMillis())
@@ -155,7 +131,7 @@ final class Leases {
     batch.expiries = expiries.isEmpty() ? Map.of() : expiries;
     assign(batch, worker);
     worker.expect(built, term.nanos());
-    if (worker.isDurable()) {
+    if (batch.kind.isDurable()) {
       // If the commit is slow, the worker gets only the remaining lease time, or no batch at all.
       batch.isUnsent = true;
       log(batch, applied -> sendLogged(batch, built, worker));
@@ -224,7 +200,7 @@ final class Leases {
     HeldBatch batch = new HeldBatch(token, queue, leases);
     leases.forEach(lease -> queue.take(lease.getId()));
     inFlight += leases.size();
-    durableInFlight += batch.isDurable() ? leases.size() : 0;
+    durableInFlight += batch.kind.isDurable() ? leases.size() : 0;
     cursors.scheduler.countLeases(queue.subject, 1, BATCH_BYTES + LEASE_BYTES * leases.size());
     batches.put(token, batch);
     batch.sinceNanos = term.nanos();
@@ -265,7 +241,7 @@ final class Leases {
           HeldBatch batch =
               batches.containsKey(token) ? batches.get(token) : claim(leases, mayClaim);
           if (batch != null && (batch.worker == null || batch.worker == previous)) {
-            batch.isAlone &= batch.isDurable(); // a new stream may receive other batches
+            batch.isAlone &= batch.kind.isDurable(); // a new stream may receive other batches
             assign(batch, worker);
           } else {
             worker.lost(token);
@@ -285,7 +261,7 @@ final class Leases {
     Lease any = claimed.get(0);
     Subject subject = Subject.accepted(any.getSubject());
     if (term.hasGranted(any.getToken())
-        || !(mayClaim || LeaderTerm.isDurable(any.getToken()))
+        || !(mayClaim || LeaseKind.of(any.getToken()).isDurable())
         || !cursors.group().covers(subject)
         || cursors.scheduler.isOverdrawn()) {
       return null;
@@ -297,7 +273,7 @@ final class Leases {
           List<Lease> accepted = acceptable(queue, claimed);
           if (!accepted.isEmpty()) {
             HeldBatch batch = add(any.getToken(), queue, accepted);
-            if (LeaderTerm.isPulled(batch.token) && !queue.isRemoved(any.getId())) {
+            if (batch.kind == LeaseKind.PULLED && !queue.isRemoved(any.getId())) {
               renew(batch, Math.max(1, queue.dueMillis(any.getId()) - term.millis()));
             }
           }
@@ -339,7 +315,7 @@ final class Leases {
 
   /** Returns whether this is the latest lease recorded in the log. */
   private boolean isLast(Lease lease, Cursor.Open open) {
-    return LeaderTerm.isDurable(lease.getToken())
+    return LeaseKind.of(lease.getToken()).isDurable()
         ? open.token() == lease.getToken()
         : open.token() == 0 || open.dueMillis() <= term.millis();
   }
@@ -371,7 +347,7 @@ final class Leases {
     } else if (isRenewal || settlement.getAction() == Settlement.Action.START) {
       batch.hasStarted |= !isRenewal;
       renew(batch, settlement.getLeaseMillis());
-      if (batch.isDurable()) {
+      if (batch.kind.isDurable()) {
         log(
             batch,
             applied -> response.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
@@ -404,7 +380,8 @@ final class Leases {
       return;
     }
     long id = lease.getId();
-    boolean mayBeLate = LeaderTerm.isPulled(lease.getToken()) && !cursors.group().isOrdered();
+    boolean mayBeLate =
+        LeaseKind.of(lease.getToken()) == LeaseKind.PULLED && !cursors.group().isOrdered();
     cursors.claim(
         subject,
         queue -> {
@@ -422,7 +399,7 @@ final class Leases {
           }
           // A worker that holds the message now learns of this when it settles the message.
           queue.take(id);
-          propose(queue, Step.ack(subject, id, open.failures() + 1), response);
+          cursors.settle(queue, Step.ack(subject, id, open.failures() + 1), response);
         });
   }
 
@@ -438,18 +415,19 @@ final class Leases {
     int attempt = lease.getAttempt();
     long millis = settlement.getDelayMillis();
     switch (settlement.getAction()) {
-      case ACK -> propose(queue, Step.ack(subject, id, attempt), response);
+      case ACK -> cursors.settle(queue, Step.ack(subject, id, attempt), response);
       case RELEASE ->
-          propose(
+          cursors.settle(
               queue,
               Step.release(subject, id, attempt, millis == 0 ? 0 : dueMillis(batch, id, millis)),
               response);
       case RETRY, DEAD_LETTER -> {
         if (settlement.getAction() == Settlement.Action.DEAD_LETTER || isLastAttempt(lease)) {
-          deadLetter(batch, queue, lease, settlement.getReason(), response);
+          deadLetters.add(queue, lease, batch.workerName(), settlement.getReason(), response);
         } else {
-          long dueMillis = dueMillis(batch, id, millis == 0 ? backoffMillis(attempt) : millis);
-          propose(
+          long dueMillis =
+              dueMillis(batch, id, millis == 0 ? cursors.backoffMillis(attempt) : millis);
+          cursors.settle(
               queue, Step.retry(subject, id, attempt, dueMillis, settlement.getReason()), response);
         }
       }
@@ -472,19 +450,20 @@ final class Leases {
     if (!batch.countsAsAttempt()) {
       long maxMillis = Math.min(cursors.group().backoffMillis(1), MAX_SUSPECT_DELAY_MILLIS);
       long dueMillis = dueMillis(batch, id, term.thread.random().nextLong(maxMillis + 1));
-      propose(
+      cursors.settle(
           queue, Step.suspect(queue.subject, id, attempt, lastId, dueMillis, reason), result -> {});
     } else if (isLastAttempt(lease)) {
-      deadLetter(batch, queue, lease, reason, result -> {});
-    } else if (LeaderTerm.isPulled(batch.token)) {
+      deadLetters.add(queue, lease, batch.workerName(), reason, result -> {});
+    } else if (batch.kind == LeaseKind.PULLED) {
       expiring++;
-      propose(
+      cursors.settle(
           queue,
           Step.retry(queue.subject, id, attempt, term.millis(), reason),
           result -> expiring--);
     } else {
-      long dueMillis = dueMillis(batch, id, backoffMillis(attempt));
-      propose(queue, Step.expire(queue.subject, id, attempt, dueMillis, reason), result -> {});
+      long dueMillis = dueMillis(batch, id, cursors.backoffMillis(attempt));
+      cursors.settle(
+          queue, Step.expire(queue.subject, id, attempt, dueMillis, reason), result -> {});
     }
     release(batch);
     lose(batch);
@@ -494,133 +473,14 @@ final class Leases {
     return lease.getAttempt() >= cursors.group().settings().getMaxAttempts();
   }
 
-  /**
-   * Returns the backoff with jitter, so that messages that failed together are not retried
-   * together.
-   */
-  private long backoffMillis(int attempt) {
-    long millis = cursors.group().backoffMillis(attempt);
-    return millis + term.thread.random().nextLong(millis / 4 + 1);
-  }
-
   private long dueMillis(HeldBatch batch, long id, long delayMillis) {
     return BatchReader.beforeExpiry(
         term.millis() + delayMillis, batch.expiries.getOrDefault(id, 0L));
   }
 
-  private void deadLetter(
-      HeldBatch batch,
-      SubjectQueue queue,
-      Lease lease,
-      String reason,
-      Consumer<SettleStatus> response) {
-    LogDeadLetter letter =
-        LogDeadLetter.newBuilder()
-            .setSubject(lease.getSubject())
-            .setId(lease.getId())
-            .setAttempts(lease.getAttempt())
-            .setReason(reason)
-            .setWorker(batch.workerName())
-            .build();
-    cursors.scheduler.countLeases(queue.subject, 0, heapBytes(letter));
-    pendingLetters.add(new PendingLetter(queue, letter, response));
-    cursors.changed(queue);
-  }
-
-  private static int heapBytes(LogDeadLetter letter) {
-    return LEASE_BYTES + Character.BYTES * letter.getReason().length();
-  }
-
-  /**
-   * Proposes storing the next pending dead letter. Rereads the message first, because batches do
-   * not retain message content.
-   */
-  void storeNextDeadLetter() {
-    PendingLetter next = readsContent ? null : pendingLetters.peek();
-    if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
-      return;
-    }
-    readsContent = true;
-    if (term.shard.isNearlyFull()) { // a dead letter is a copy and needs space
-      term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
-      return;
-    }
-    term.when(
-        reader.readOne(next.queue, next.letter.getId()),
-        (read, failure) -> {
-          if (read == null) {
-            term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
-            return;
-          }
-          readsContent = false;
-          if (pendingLetters.remove(next)) {
-            cursors.scheduler.countLeases(next.queue.subject, 0, -heapBytes(next.letter));
-            proposeWithinQuota(next, deadLetterStep(next, read));
-          }
-        });
-  }
-
-  /**
-   * Proposes a dead letter, or schedules a retry of the message if the tenant is over quota.
-   * Waiting for quota would block the group's other tenants.
-   */
-  private void proposeWithinQuota(PendingLetter pending, Step step) {
-    if (step.deadLetter() == null
-        || resources.deadLetterQuota.test(step.subject(), step.estimatedBytes())) {
-      propose(pending.queue, step, pending.response);
-      return;
-    }
-    long dueMillis =
-        term.millis() + Math.max(OVER_QUOTA_DELAY_MILLIS, backoffMillis(step.attempt()));
-    propose(
-        pending.queue,
-        Step.retry(step.subject(), step.id(), step.attempt(), dueMillis, OVER_QUOTA),
-        status -> pending.response.accept(SettleStatus.LEASE_LOST));
-  }
-
-  /**
-   * Rejects the settlements that are still waiting for their dead letters, because the queue is
-   * closing.
-   */
-  void close() {
-    pendingLetters.forEach(waiting -> waiting.response.accept(SettleStatus.LEASE_LOST));
-    pendingLetters.clear();
-  }
-
-  private Step deadLetterStep(PendingLetter pending, Optional<StoredMessage> read) {
-    LogDeadLetter letter = pending.letter;
-    if (read.isEmpty()) {
-      return Step.ack(
-          pending.queue.subject,
-          letter.getId(),
-          letter.getAttempts()); // the message expired or was removed
-    }
-    MessageResponse message = MessageFrame.decode(reader.frame(pending.queue, read.get()));
-    return Step.deadLetter(
-        letter.toBuilder()
-            .setPublishedAtMillis(message.getPublishedAtMillis())
-            .setBody(message.getBody())
-            .putAllHeaders(message.getHeadersMap())
-            .build());
-  }
-
-  /**
-   * Proposes a cursor update for an ID that is marked as taken. The ID stays excluded from other
-   * batches until the update is committed.
-   */
-  private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> response) {
-    cursors.advance(
-        queue,
-        step,
-        applied -> {
-          queue.requeue(step.id());
-          response.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
-        });
-  }
-
   private Lease drop(HeldBatch batch) {
     inFlight--;
-    durableInFlight -= batch.isDurable() ? 1 : 0;
+    durableInFlight -= batch.kind.isDurable() ? 1 : 0;
     int ended = batch.leases.size() == 1 ? 1 : 0;
     cursors.scheduler.countLeases(
         batch.queue().subject, -ended, -LEASE_BYTES - ended * BATCH_BYTES);
@@ -638,8 +498,8 @@ final class Leases {
     SubjectQueue queue = batch.queue();
     while (!batch.leases.isEmpty()) {
       Lease lease = drop(batch);
-      if (batch.isDurable()) {
-        propose(
+      if (batch.kind.isDurable()) {
+        cursors.settle(
             queue, Step.release(queue.subject, lease.getId(), lease.getAttempt(), 0), result -> {});
       } else {
         queue.requeue(lease.getId());
@@ -704,7 +564,7 @@ final class Leases {
       if (!batch.leases.isEmpty() && batch.deadlineNanos - nowNanos <= 0) {
         abandon(batch, EXPIRED);
       } else if (!batch.leases.isEmpty()
-          && !batch.isDurable()
+          && !batch.kind.isDurable()
           && batch.worker != null
           && batch.worker.hasTimedOut(nowNanos)) {
         abandon(batch, "its worker died or lost its connection");

@@ -177,7 +177,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Returns whether the log's last record for an ID is the lease of a {@code Pull} call. */
   boolean wasPulled(long id) {
     Cursor.Open open = cursor.unsettled(id);
-    return open != null && LeaderTerm.isPulled(open.token());
+    return open != null && LeaseKind.of(open.token()) == LeaseKind.PULLED;
   }
 
   int heapBytes() {

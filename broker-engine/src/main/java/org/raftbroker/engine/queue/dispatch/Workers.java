@@ -183,7 +183,7 @@ final class Workers {
         register(worker);
       } else if (worker.tokens().isEmpty()) {
         each.remove();
-        if (!worker.isDurable()) {
+        if (worker.leaseKind() == LeaseKind.SESSION) {
           sessions.unregister(worker);
         }
       }

@@ -21,7 +21,7 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
 
   boolean needsArchive() {
     return !page.ranges().stream()
-        .allMatch(range -> shard.isStoredLocally(range.subject(), range.fromId()));
+        .allMatch(range -> shard.reads().isStoredLocally(range.subject(), range.fromId()));
   }
 
   /**
@@ -60,7 +60,7 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
     // next message, which may be far larger.
     return range.toId() < shard.reader().firstId(range.subject())
         ? CompletableFuture.completedFuture(new MessageRange(List.of(), range.toId()))
-        : shard.readLocal(range.subject(), range.fromId(), Math.min(range.bytes(), maxBytes));
+        : shard.local().readNow(range.subject(), range.fromId(), Math.min(range.bytes(), maxBytes));
   }
 
   private static int bytesSoFar(CompletableFuture<MessageRange> read) {

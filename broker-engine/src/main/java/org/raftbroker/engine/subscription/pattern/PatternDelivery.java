@@ -229,7 +229,7 @@ public final class PatternDelivery {
     }
     boolean isLocal =
         request.getMode() == MatchMode.MATCH_MODE_READ
-            && shards.get(request.getShard()).servesLocally();
+            && shards.get(request.getShard()).status().servesLocally();
     return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
   }
 
@@ -237,7 +237,8 @@ public final class PatternDelivery {
   CompletableFuture<MatchResponse> read(MatchRequest request) {
     int shard = request.getShard();
     int turn = turns.get(shard);
-    List<String> members = shards.get(shard).servesLocally() ? List.of() : elsewhere.members(shard);
+    List<String> members =
+        shards.get(shard).status().servesLocally() ? List.of() : elsewhere.members(shard);
     return (members.isEmpty()
             ? here.read(request)
             : elsewhere.read(members.get(Math.floorMod(turn, members.size())), request))

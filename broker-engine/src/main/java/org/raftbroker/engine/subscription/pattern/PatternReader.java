@@ -168,7 +168,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     if (missesASplit(request)) {
       return completedFuture(shardCount());
     }
-    if (!shard.servesLocally()) {
+    if (!shard.status().servesLocally()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
           "shard " + shard.number() + " has no serving replica; retry later or on another node");

@@ -74,7 +74,7 @@ final class ScanRead {
       Subject subject = page.get(i).subject();
       position.setSubject(subject.name()).setNextId(0);
       if (isWanted(subject)) {
-        read(subject, shard.localFirstId(subject, position.getTimeMillis()).join());
+        read(subject, shard.local().firstIdNow(subject, position.getTimeMillis()).join());
       }
     }
     boolean isOver = left > 0 && page.size() < PAGE;
@@ -89,7 +89,7 @@ final class ScanRead {
     long head = shard.reader().head(subject);
     long id = fromId;
     while (id <= head && left > 0) {
-      MessageRange run = shard.readLocal(subject, id, left).join();
+      MessageRange run = shard.local().readNow(subject, id, left).join();
       for (StoredMessage message : run.messages()) {
         if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
           position.setNextId(0);

@@ -564,6 +564,7 @@ final class DispatcherTest {
     leader.moveClock(Duration.ofSeconds(1));
     leader
         .shard
+        .writer()
         .propose(
             new ReplaceGroup(
                 "g", 1, leader.shard.reader().groups("", 1).get(0).withSeek(Long.MAX_VALUE, 99)))
@@ -803,7 +804,7 @@ final class DispatcherTest {
         LongStream.rangeClosed(1, failed)
             .mapToObj(id -> Step.retry(subject, id, 1, dueMillis, "because"))
             .toList();
-    leader.shard.propose(new AdvanceGroup("g", GROUP_ID, failures)).join();
+    leader.shard.writer().propose(new AdvanceGroup("g", GROUP_ID, failures)).join();
   }
 
   @Test

@@ -111,7 +111,7 @@ public record AdminService(
               .setDownReason(view.presence().isDown() ? view.presence().toString() : ""));
     }
     for (Shard shard : shards.all()) {
-      ReplicaStatus status = shard.status();
+      ReplicaStatus status = shard.status().replica();
       if (!status.isAbsent()) {
         node.addReplicas(replica(status));
       }

@@ -137,6 +137,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   private CompletableFuture<SubjectDescription> describe(Subject subject) {
     Shard shard = shards.of(subject);
     return shard
+        .reads()
         .describe(subject)
         .thenApply(
             known -> {
@@ -170,6 +171,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
    */
   private static CompletableFuture<Void> caughtUp(Shard shard) {
     return shard
+        .reads()
         .readBarrier()
         .exceptionallyCompose(
             failure ->

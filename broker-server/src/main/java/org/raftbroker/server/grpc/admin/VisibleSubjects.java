@@ -39,6 +39,7 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
   CompletableFuture<List<KnownSubject>> read(Shard shard, String prefix, String after, int limit) {
     int count = Math.max(limit, MIN_READ);
     return shard
+        .reads()
         .subjects(prefix, after, count)
         .thenCompose(
             all -> {

@@ -150,7 +150,7 @@ public final class BrokerService {
     long arrivedNanos = System.nanoTime();
     NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
-    WireFormat.checkBody(message, shard.maxBodyBytes(message.subject()));
+    WireFormat.checkBody(message, shard.reads().maxBodyBytes(message.subject()));
     quotas.requireRate(message.subject());
     quotas.store(message.subject(), request);
     List<NewMessage> messages = List.of(message);
@@ -202,6 +202,7 @@ public final class BrokerService {
     caller.require(Action.FETCH, subject);
     return shards
         .of(subject)
+        .reads()
         .fetch(subject, WireFormat.id(request.getId()))
         .thenApply(message -> Encoded.of(message.frame()));
   }

@@ -22,7 +22,7 @@ record LeaderHint(Shards shards, Membership membership) {
   private @Nullable String memberId() {
     String leader = null;
     for (Shard shard : shards.all()) {
-      String leads = shard.leaderId();
+      String leads = shard.status().leaderId();
       if (leads == null || (leader != null && !leads.equals(leader))) {
         return null;
       }

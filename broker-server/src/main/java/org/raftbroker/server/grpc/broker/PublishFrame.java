@@ -72,7 +72,7 @@ final class PublishFrame implements PublishResults {
       try {
         NewMessage message = check.apply(requests.get(i));
         Shard shard = all.get(layout.shardOf(message.subject()));
-        WireFormat.checkBody(message, shard.maxBodyBytes(message.subject()));
+        WireFormat.checkBody(message, shard.reads().maxBodyBytes(message.subject()));
         valid.add(new Valid(i, message, shard));
       } catch (BrokerException invalid) {
         rejected.reject(i, invalid);

@@ -302,7 +302,8 @@ final class SubjectAdminTest {
     assertThat(delete("orders")).isEqualTo(1);
 
     assertThat(node.replicas)
-        .allSatisfy(replica -> assertThat(replica.shard.subjects("", "", 1).join()).isEmpty());
+        .allSatisfy(
+            replica -> assertThat(replica.shard.reads().subjects("", "", 1).join()).isEmpty());
     create("orders", NONE);
     assertThat(publish("orders", "a")).isEqualTo(1);
     assertThat(replay("orders")).containsExactly("a");

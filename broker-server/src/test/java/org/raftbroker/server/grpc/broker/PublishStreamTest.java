@@ -529,7 +529,7 @@ final class PublishStreamTest {
   }
 
   private void rejectPublishes(@Nullable BrokerException error) {
-    node().replicas.forEach(replica -> replica.shard.fence(error));
+    node().replicas.forEach(replica -> replica.shard.admission().fence(error));
   }
 
   private static BrokerException diskFull(Duration retryDelay) {

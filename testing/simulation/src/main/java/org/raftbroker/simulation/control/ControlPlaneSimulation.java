@@ -256,7 +256,7 @@ public final class ControlPlaneSimulation {
   }
 
   private void corrupt(ModelReplica replica) {
-    if (replica.isOnDisk()) {
+    if (replica.isOnDisk) {
       replica.state = ReplicaState.QUARANTINED;
       mayNeedRecovery |= hasLostQuorum();
     }

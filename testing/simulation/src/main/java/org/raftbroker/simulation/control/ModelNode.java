@@ -128,7 +128,7 @@ final class ModelNode {
     isUp = true;
     isRegistered = false;
     process = new ModelProcess(this);
-    if (storedMap != null && storedMap.id().equals(clusterId) && replica(0).isOnDisk()) {
+    if (storedMap != null && storedMap.id().equals(clusterId) && replica(0).isOnDisk) {
       process.addresses.recall(ModelProcess.members(storedMap));
     }
     clockErrorMillis = 0;
@@ -292,7 +292,7 @@ final class ModelNode {
         .forEach(problem -> reported.add(new Condition(Condition.Type.TASK_FAILING, problem)));
     return new ObservedNode(
         reported,
-        replicas().stream().map(ModelReplica::observe).toList(),
+        replicas().stream().map(ModelReplica::observeShard).toList(),
         mapToFollow(),
         process.addresses.unreachable(),
         false);

@@ -97,7 +97,7 @@ final class ModelProcess {
   }
 
   private @Nullable Set<String> settledVoters(int shard) {
-    RaftMembership group = node.replica(shard).describe();
+    RaftMembership group = node.replica(shard).currentGroup();
     return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
   }
 

@@ -17,6 +17,7 @@ import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.replica.ReplicaAction.Local;
 import org.raftbroker.cluster.replica.ReplicaState;
@@ -52,7 +53,7 @@ final class ModelReplica implements ControlledReplica, Voters {
   ReplicaState state = ReplicaState.ABSENT;
   long lastIndex = -1;
   private long appliedIndex = -1;
-  private boolean isOnDisk;
+  boolean isOnDisk;
   private List<String> knownVoters = List.of();
 
   /** Whether the node has decided between cloning this shard from its parent and copying it. */
@@ -72,7 +73,7 @@ final class ModelReplica implements ControlledReplica, Voters {
     final BackgroundTasks tasks = new BackgroundTasks(world::nanos);
     final BackgroundTask leading = tasks.register("leadership", shard);
     final BackgroundTask splitting = tasks.register("splits", shard);
-    final SplitController split = new SplitController(shard, ModelReplica.this, world::nanos);
+    final SplitController split = new SplitController(shard, world::nanos);
     final ReplicaDriver moves =
         new ReplicaDriver(
             node.id,
@@ -83,6 +84,7 @@ final class ModelReplica implements ControlledReplica, Voters {
             world::nanos);
     final LeadershipDriver leadership =
         new LeadershipDriver(
+            ModelReplica.this,
             ModelReplica.this,
             id -> result(canAsk(group().replica(id)), id),
             () -> result(true, ""),
@@ -216,20 +218,23 @@ final class ModelReplica implements ControlledReplica, Voters {
   private void split() throws TimeoutException {
     ClusterMap map = node.mapToFollow();
     if (map != null
-        && drivers().split.decide(map, node.cluster.layout()) == SplitController.Action.SPLIT) {
+        && drivers()
+                .split
+                .decide(map, node.cluster.layout(), observe(), leads() ? describeStable() : null)
+            == SplitController.Action.SPLIT) {
       check(
           Set.copyOf(map.placement(shard)).equals(Set.copyOf(group().voters)),
           "a shard splits while it moves");
       node.cluster.split(group());
     }
-    drivers().split.checkProgress(false, false);
+    drivers().split.checkProgress(leads(), false, false);
   }
 
   List<String> taskProblems() {
     return drivers().tasks.problems();
   }
 
-  ObservedShard observe() {
+  ObservedShard observeShard() {
     String outage =
         !reachesLeader() ? "has no leader" : node.diskMillis > 0 ? "has a slow disk" : null;
     return new ObservedShard(
@@ -391,32 +396,28 @@ final class ModelReplica implements ControlledReplica, Voters {
   }
 
   @Override
-  public boolean isOnDisk() {
-    return isOnDisk;
+  public ObservedReplica observe() {
+    boolean isHeldBack = node.freeBytes < BYTES;
+    return new ObservedReplica(
+        state(),
+        isOnDisk,
+        isRunning,
+        isRunning,
+        isHeldBack,
+        leads(),
+        leaderlessMillis(),
+        appliedIndex,
+        lastIndex,
+        voterIds(),
+        lagByFollower(),
+        shardHealth());
   }
 
-  @Override
-  public boolean isStarted() {
-    return isRunning;
-  }
-
-  @Override
-  public boolean isReplicating() {
-    return isRunning;
-  }
-
-  @Override
-  public boolean isHeldBack() {
-    return node.freeBytes < BYTES;
-  }
-
-  @Override
-  public boolean leads() {
+  boolean leads() {
     return group().leader == this;
   }
 
-  @Override
-  public long leaderlessMillis() {
+  long leaderlessMillis() {
     return world.millis() - leaderSeenMillis;
   }
 
@@ -426,23 +427,16 @@ final class ModelReplica implements ControlledReplica, Voters {
   }
 
   @Override
-  public long receivedBytes() {
-    return lastIndex;
-  }
-
-  @Override
   public List<String> voterIds() {
     return group().nextVoters;
   }
 
-  @Override
-  public Map<String, Long> lagByFollower() {
+  Map<String, Long> lagByFollower() {
     return followers()
         .collect(Collectors.toMap(other -> other.node.id, other -> lastIndex - other.lastIndex));
   }
 
-  @Override
-  public ShardHealth shardHealth() {
+  ShardHealth shardHealth() {
     Map<String, Health> reports =
         followers()
             .filter(other -> voterIds().contains(other.node.id))
@@ -450,15 +444,14 @@ final class ModelReplica implements ControlledReplica, Voters {
     return new ShardHealth(node.id, health(), node.diskMillis, reports, voterIds().size());
   }
 
-  @Override
-  public @Nullable RaftMembership describe() {
+  @Nullable RaftMembership currentGroup() {
     ModelReplica leader = group().leader;
     return leader != null && canAsk(leader) ? group().describe() : null;
   }
 
   @Override
-  public @Nullable RaftMembership queryGroup() {
-    RaftMembership current = describe();
+  public @Nullable RaftMembership describe() {
+    RaftMembership current = currentGroup();
     return current != null && state == ReplicaState.VOTER && !leads() && world.chance(0.05)
         ? group().outdated
         : current;
@@ -472,11 +465,6 @@ final class ModelReplica implements ControlledReplica, Voters {
 
   @Override
   public OptionalLong replicaBytes(String memberId) {
-    return queryReplicaBytes(memberId);
-  }
-
-  @Override
-  public OptionalLong queryReplicaBytes(String memberId) {
     return OptionalLong.of(BYTES);
   }
 

@@ -1,0 +1,165 @@
+package org.raftbroker.raft;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.ShardPhase;
+import org.raftbroker.storage.ShardReader;
+
+/**
+ * Decides whether a shard accepts a write, given its fence, its archive and its disks. Thread-safe;
+ * never blocks.
+ */
+public final class Admission {
+  /**
+   * The placeholder state until a remote replica reports the archive state. It rejects no writes,
+   * leaving that decision to the leader.
+   */
+  private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
+
+  /**
+   * The probe interval while clients are publishing. It bounds how long a node takes to learn that
+   * the disks are full or have space again.
+   */
+  private static final long BUSY_PROBE_MILLIS = 100;
+
+  private final int number;
+  private final ShardReader reader;
+  private final ReplicatedShard.Replica replica;
+  private final OtherReplicas others;
+  private final LeaderSearch leaders;
+  private final ReplicaDirectory directory;
+  private final @Nullable SharedArchive archive;
+  private final RefreshingCache<Integer, ArchiveState> archiveState;
+
+  private volatile @Nullable BrokerException fence;
+
+  Admission(
+      int number,
+      ShardReader reader,
+      ReplicatedShard.Replica replica,
+      OtherReplicas others,
+      LeaderSearch leaders,
+      ReplicatedShard.Context shared) {
+    this.number = number;
+    this.reader = reader;
+    this.replica = replica;
+    this.others = others;
+    this.leaders = leaders;
+    this.directory = shared.directory();
+    this.archive = shared.archive();
+    this.archiveState =
+        new RefreshingCache<>(
+            shared.timer(), 1, UNKNOWN, shard -> others.ask(ShardQueries::readArchiveState));
+  }
+
+  /** Returns an error if the shard cannot assign IDs now, or null otherwise. */
+  @Nullable BrokerException rejection(HashRange range) {
+    BrokerException fenced = fence;
+    BrokerException rejection = fenced == null ? notOpen() : fenced;
+    if (rejection == null && archive != null) {
+      rejection = archive.full(range, appliedState());
+    }
+    if (rejection == null && !leaders.leads()) {
+      leaders.probe(BUSY_PROBE_MILLIS);
+    }
+    return rejection == null ? publishError() : rejection;
+  }
+
+  /** Returns an error if a command cannot be submitted now, or null otherwise. */
+  @Nullable BrokerException rejection(HashRange range, SingleCommand command) {
+    BrokerException tooNew = directory.rejection(command.minLevel());
+    if (tooNew != null || command.proto().hasReplaceClusterMap()) {
+      return tooNew;
+    }
+    return command.proto().hasReserveIds() ? rejection(range) : notOpen();
+  }
+
+  /**
+   * Returns the leader's error for another node's submissions, or null if it accepts them. A probe
+   * has no submissions.
+   */
+  @Nullable RuntimeException forwardingError(List<Submission> submissions) {
+    if (submissions.isEmpty()) {
+      return replica.diskFull();
+    }
+    return (awaitsArchiveInitialization() && !areClusterMapChanges(submissions))
+            || (fence != null && submissions.stream().anyMatch(Admission::assignsIds))
+        ? new IllegalStateException("shard " + number + " is not assigning IDs yet")
+        : null;
+  }
+
+  /**
+   * Makes this node reject its clients' publishes with the given error. If it leads, other nodes
+   * retry theirs. Passing null lifts the fence.
+   */
+  public void fence(@Nullable BrokerException error) {
+    fence = error;
+  }
+
+  /**
+   * Returns the error with which the leader rejects publishes when disks are full, or null if it
+   * accepts publishes.
+   */
+  public @Nullable BrokerException publishError() {
+    return leaders.leads() || leaders.leaderHint() == null
+        ? replica.diskFull()
+        : leaders.contact.rejection();
+  }
+
+  /**
+   * Returns an error if the shard is not yet open for writes, or null otherwise. A shard is opened
+   * by the log entry that initializes its archive. Checking the local replica's applied state is
+   * sufficient, because any later submission follows that entry in the log. Without a serving
+   * replica, the check uses the state last reported by a remote replica, and the leader has the
+   * final say.
+   */
+  private @Nullable BrokerException notOpen() {
+    return archive == null || leaders.problem() != null || !mayBeNew()
+        ? null
+        : archive.notOpen(number, appliedState());
+  }
+
+  /**
+   * Returns false once the local replica or the cluster map shows that the shard is initialized.
+   */
+  private boolean mayBeNew() {
+    return replica.serves()
+        ? reader.ifServed(ShardReader::phase).filter(phase -> phase != ShardPhase.NEW).isEmpty()
+        : !others.exist() || directory.rejection(ShardPhase.INITIALIZED_LEVEL) != null;
+  }
+
+  /** Returns whether the local replica is rejecting writes until its archive is initialized. */
+  public boolean awaitsArchiveInitialization() {
+    return archive != null && !localState().open() && mayBeNew();
+  }
+
+  private ArchiveState appliedState() {
+    return replica.serves() || !others.exist() ? localState() : archiveState.get(number);
+  }
+
+  private ArchiveState localState() {
+    return reader.ifServed(ShardReader::archive).orElse(ArchiveState.NONE);
+  }
+
+  private static boolean assignsIds(Submission submission) {
+    return submission.command() instanceof Command.AppendBatch
+        || (submission.command() instanceof SingleCommand one && one.proto().hasReserveIds());
+  }
+
+  /**
+   * Returns whether all submissions change the cluster map, which must be writable before the
+   * shard's archive is initialized.
+   */
+  private static boolean areClusterMapChanges(List<Submission> submissions) {
+    return submissions.stream()
+        .allMatch(
+            s -> s.command() instanceof SingleCommand one && one.proto().hasReplaceClusterMap());
+  }
+}
