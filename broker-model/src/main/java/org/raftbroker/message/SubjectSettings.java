@@ -34,15 +34,4 @@ public record SubjectSettings(
   public int expirationSeconds(int requested) {
     return requested == 0 ? defaultExpirationSeconds : requested;
   }
-
-  /**
-   * Returns a message's lifetime capped at the subject's maximum age. Used below feature level 3.
-   */
-  public int cappedExpirationSeconds(int requested) {
-    int seconds = expirationSeconds(requested);
-    if (maxAgeSeconds == 0) {
-      return seconds;
-    }
-    return seconds == 0 ? maxAgeSeconds : Math.min(seconds, maxAgeSeconds);
-  }
 }

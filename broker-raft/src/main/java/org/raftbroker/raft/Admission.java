@@ -3,6 +3,7 @@ package org.raftbroker.raft;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
@@ -138,6 +139,14 @@ public final class Admission {
   /** Returns whether the local replica is rejecting writes until its archive is initialized. */
   public boolean awaitsArchiveInitialization() {
     return archive != null && !localState().open() && mayBeNew();
+  }
+
+  /**
+   * Returns whether the local replica accepts writes, although its log has set no feature level.
+   */
+  boolean lacksLevel() {
+    return reader.ifServed(store -> store.level() == FeatureLevel.FIRST).orElse(false)
+        && !awaitsArchiveInitialization();
   }
 
   private ArchiveState appliedState() {

@@ -12,8 +12,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -59,6 +61,7 @@ final class EntryQueue {
   private final ReplicatedShard.Context shared;
   private final int maxEntryBytes;
   private final ApplyCost cost;
+  private final BooleanSupplier lacksLevel;
 
   // All guarded by "this".
   private final Deque<Waiting> waiting = new ArrayDeque<>();
@@ -67,8 +70,18 @@ final class EntryQueue {
   private int inFlight;
   private boolean pausesHighFanOut;
 
-  EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Context shared, ApplyCost cost) {
+  /**
+   * Creates the queue. {@code lacksLevel} tests whether the log is ready for its initial feature
+   * level.
+   */
+  EntryQueue(
+      int shard,
+      ReplicatedLog log,
+      ReplicatedShard.Context shared,
+      ApplyCost cost,
+      BooleanSupplier lacksLevel) {
     this.cost = cost;
+    this.lacksLevel = lacksLevel;
     this.linger = new Linger(shared.timer(), this::proposeWaiting);
     this.shard = shard;
     this.log = log;
@@ -129,6 +142,7 @@ final class EntryQueue {
       if (entry.isEmpty()) {
         break; // all submissions were rejected or postponed
       }
+      initializeLevel();
       inFlight++;
       proposed.add(
           new Proposed(
@@ -138,6 +152,17 @@ final class EntryQueue {
               log.append(entry.stream().map(Waiting::submission).toList())));
     }
     return proposed;
+  }
+
+  /**
+   * Starts a new log at the cluster's feature level. This takes an entry of its own, because a
+   * level applies from the next entry on. After a failure, the next entry repeats it.
+   */
+  private void initializeLevel() {
+    if (lacksLevel.getAsBoolean() && shared.directory().initialLevel() > FeatureLevel.FIRST) {
+      Command raise = Command.raiseLevel(shared.directory().initialLevel());
+      var unused = log.append(List.of(new Submission(Submission.NO_ORIGIN, 0, raise)));
+    }
   }
 
   private void proposeWaiting() {

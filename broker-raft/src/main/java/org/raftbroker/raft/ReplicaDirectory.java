@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 
 /**
  * This node's view of replica locations and of the feature level that the replicas support.
@@ -23,6 +24,11 @@ public interface ReplicaDirectory {
    */
   default @Nullable BrokerException rejection(int level) {
     return null;
+  }
+
+  /** Returns the feature level at which a new log starts. All members must support it. */
+  default int initialLevel() {
+    return FeatureLevel.FIRST;
   }
 
   /** Returns a new list of the members other than {@code selfId} that have a replica of a shard. */

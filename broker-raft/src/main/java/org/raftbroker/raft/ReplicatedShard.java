@@ -8,13 +8,13 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.time.Scheduler;
@@ -106,8 +106,8 @@ public final class ReplicatedShard implements Shard {
         new ApplyCost(
             subject -> replica.serves() || log.leads() ? fanOut(subject) : 0,
             () -> range().modulus(),
-            () -> shared.directory.rejection(FeatureLevel.ISOLATION) == null);
-    var entries = new EntryQueue(number, log, shared, cost);
+            () -> !writer().mayFollow(LegacyRule.INDIVISIBLE_SUBMISSIONS));
+    var entries = new EntryQueue(number, log, shared, cost, admission::lacksLevel);
     var groupCommit = new GroupCommit(number, shared, leaders, entries, cost, this::tenants);
     this.writer = new ShardWriter(number, shared, leaders, admission, cost, entries, groupCommit);
     this.splits = groupCommit.splits;

@@ -11,6 +11,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Outcome;
 
 /**
@@ -105,9 +106,9 @@ public final class ShardWriter {
     return submit(Command.replaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /** Returns whether commands of a feature level may be written. */
-  public boolean hasLevel(int level) {
-    return shared.directory().rejection(level) == null;
+  /** Returns whether some shard or node of the cluster may still follow an earlier rule. */
+  public boolean mayFollow(LegacyRule rule) {
+    return shared.directory().rejection(rule.endLevel()) != null;
   }
 
   /** Returns whether an upgrade to the given feature level has started but not yet finished. */

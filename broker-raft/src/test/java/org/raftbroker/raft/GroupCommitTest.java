@@ -152,7 +152,8 @@ class GroupCommitTest {
               0,
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
-              NO_GROUPS);
+              NO_GROUPS,
+              () -> false);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, Command.reserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
       var unusedForwarded = entries.add(any);
@@ -205,7 +206,8 @@ class GroupCommitTest {
               0,
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
-              MANY_GROUPS);
+              MANY_GROUPS,
+              () -> false);
       Command costly =
           new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
       Command cheap = Command.reserveIds(ORDERS, 1);
@@ -311,7 +313,7 @@ class GroupCommitTest {
         0,
         shared,
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
-        new EntryQueue(0, log, shared, atLeader),
+        new EntryQueue(0, log, shared, atLeader, () -> false),
         atSender,
         () -> tenants);
   }

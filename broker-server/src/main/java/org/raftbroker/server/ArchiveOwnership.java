@@ -3,8 +3,7 @@ package org.raftbroker.server;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
-import org.raftbroker.cluster.metadata.Levels;
-import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.cluster.metadata.LegacyCluster;
 import org.raftbroker.raft.archive.Ownership;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
@@ -30,14 +29,8 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (!map.archiveId().isEmpty()) {
       return new KeyspaceOwner(map.archiveId(), Claim.RECORDED, localCopies);
     }
-    // Determine whether the cluster was created by an earlier release. A low feature level alone
-    // does not prove this, because a new cluster also starts at a low level, just before it claims
-    // the keyspace.
-    Levels levels = map.levels();
     boolean isFromEarlierRelease =
-        current.isKnown()
-            && levels.level() < FeatureLevel.ISOLATION
-            && (levels.level() > FeatureLevel.FIRST || levels.target() < FeatureLevel.ISOLATION);
+        current.isKnown() && LegacyCluster.UNCLAIMED_DATABASES.appliesTo(map.levels());
     return new KeyspaceOwner(
         map.id(), isFromEarlierRelease ? Claim.OPTIONAL : Claim.PENDING, localCopies);
   }
@@ -59,7 +52,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (!editor.current().isKnown() || map.id().isEmpty()) {
       return false;
     }
-    if (map.levels().target() < FeatureLevel.ISOLATION) { // bootstrapped by a release 1.1 node
+    if (LegacyCluster.UNCLAIMED_DATABASES.appliesAt(map.levels().target())) {
       ArchiveException.join(isNew ? archive.create() : archive.refresh());
     } else if (map.archiveId().isEmpty()) {
       record(claimDatabases(map.id(), isNew, map.levels().target()));

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.health.NodeHealth;
+import org.raftbroker.cluster.metadata.LegacyCluster;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.MemoryPlan;
 import org.raftbroker.engine.queue.GroupService;
@@ -21,7 +22,6 @@ import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaDirectory;
@@ -153,8 +153,8 @@ public final class BrokerNode {
             cluster.shards(),
             archived,
             () ->
-                (map.isKnown() ? map.map().levels().level() : data.level())
-                    >= FeatureLevel.ISOLATION);
+                !LegacyCluster.UNIFORM_ARCHIVE.appliesAt(
+                    map.isKnown() ? map.map().levels().level() : data.level()));
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
     DiskBudget budget = data.budget();
@@ -175,7 +175,7 @@ public final class BrokerNode {
     clock =
         new ClusterClock(
             InstantSource.system(),
-            System::nanoTime,
+            scheduler::nanoTime,
             () -> currentMembers(),
             id -> peers.readClock(id, false),
             this::newestEntryMillis,
@@ -183,7 +183,7 @@ public final class BrokerNode {
     if (config.node().trustClock()) {
       clock.trustClocks();
     }
-    ReplicaDirectory directory = new PlacedReplicas(map);
+    ReplicaDirectory directory = new PlacedReplicas(map, data::level, archived);
     ratis =
         new RatisNode(
             raftSettings(config, membership.addresses(), own),
@@ -225,7 +225,7 @@ public final class BrokerNode {
             peers,
             membership,
             sharedStorage,
-            new Restore(recovery, data, stores),
+            new Restore(recovery, data, stores, scheduler::nanoTime),
             maintenance,
             clock,
             applied);
@@ -473,7 +473,7 @@ public final class BrokerNode {
    */
   public void stop() throws IOException, InterruptedException {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
-    long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();
+    long deadline = scheduler.nanoTime() + config.shutdown().timeout().toNanos();
     readiness.stop();
     scheduler.tasks().close();
     maintenance.close();
@@ -494,7 +494,7 @@ public final class BrokerNode {
             Reason.SHUTTING_DOWN,
             "this node is stopping; resume on another node from the last position"));
     peerService.endStreams();
-    if (!grpc.close(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {
+    if (!grpc.close(Duration.ofNanos(Math.max(0, deadline - scheduler.nanoTime())))) {
       log.atWarn().log("some calls were still running after shutdown.timeout and were cancelled");
     }
     if (tracing != null) {

@@ -91,7 +91,7 @@ final class ControlPlane {
       Membership membership,
       @Nullable SharedStorage sharedStorage,
       Restore restore,
-      Executor diskCalls,
+      Scheduler maintenance,
       ClusterClock clock,
       ApplyListener listener) {
     this.config = config;
@@ -130,7 +130,8 @@ final class ControlPlane {
                 sharedStorage != null
                     && sharedStorage.isBelow(level)
                     && !keeper.reader().retention().isDrill(),
-            clock);
+            clock,
+            maintenance::nanoTime);
     splits = new SplitRecorder(editor, ratis.shards());
     this.restore = restore;
     discovery =
@@ -166,7 +167,7 @@ final class ControlPlane {
                         membership.members().stream().map(MemberView::member).toList(),
                         ratis.shards()),
                 force::schedule,
-                diskCalls));
+                maintenance));
   }
 
   /**

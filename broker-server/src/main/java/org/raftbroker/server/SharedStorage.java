@@ -9,7 +9,6 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.metadata.ClusterMember;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveContext;
 import org.raftbroker.raft.archive.ArchiveObserver;
@@ -27,6 +26,7 @@ import org.raftbroker.server.restore.HistoryCheck;
 import org.raftbroker.server.restore.MetadataSnapshots;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ShardPhase;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
@@ -118,7 +118,8 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
    * blocks.
    */
   void raiseLevel(int level, MapEditor editor) {
-    if (map.map().archiveId().isEmpty() && map.map().levels().level() >= FeatureLevel.ISOLATION) {
+    if (map.map().archiveId().isEmpty()
+        && map.map().levels().level() >= ShardPhase.INITIALIZED_LEVEL) {
       return; // enabling the archive will migrate the databases
     }
     if (!ownership(editor).claim(false)) {

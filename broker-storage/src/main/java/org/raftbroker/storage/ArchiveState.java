@@ -1,7 +1,5 @@
 package org.raftbroker.storage;
 
-import org.raftbroker.message.FeatureLevel;
-import org.raftbroker.retention.Retention;
 
 /**
  * A shard's archiving progress. Without an archive it stays {@link #NONE}.
@@ -31,30 +29,14 @@ public record ArchiveState(
    */
   public static final long MAX_BACKLOG_IDS = 50_000_000;
 
-  /**
-   * The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid
-   * reusing IDs. It is twice the backlog limit, because publishes that are in flight when the limit
-   * is reached still get IDs.
-   */
-  public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
-
   /** Creates the initial state of an incarnation, with an empty backlog. */
   public ArchiveState(Incarnation incarnation, boolean open) {
     this(incarnation, open, -1, 0, 0, 0, false);
   }
 
-  /**
-   * Returns the ID floor set by recoveries performed with release 1.1. The message IDs of a new
-   * subject start above this floor. Later recoveries move this floor to {@link
-   * Retention#restoreFloor}.
-   */
-  public long idFloor() {
-    return incarnation.isOfRecovery() ? 0 : Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
-  }
-
   /** Returns whether a shard at this feature level keeps local copies of archived messages. */
   public boolean isTiered(int level) {
-    return open && level >= FeatureLevel.ISOLATION;
+    return open && !LegacyFormat.NO_LOCAL_COPIES.appliesAt(level);
   }
 
   public boolean hasTooManyIds() {

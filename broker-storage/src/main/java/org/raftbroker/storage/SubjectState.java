@@ -6,7 +6,6 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.retention.Retention;
 
@@ -27,12 +26,6 @@ public record SubjectState(
     Archived archived,
     Kept kept,
     @Nullable Tier tier) {
-
-  /**
-   * The threshold for detecting a restore performed with release 1.1. Such a restore skipped more
-   * than this many IDs without recording a {@link Gap}.
-   */
-  private static final long RESTORE_GAP = 1_000_000_000;
 
   /**
    * The subject's highest assigned ID.
@@ -212,7 +205,7 @@ public record SubjectState(
    */
   public SubjectState tiered(boolean wasEmbedded, int level) {
     SubjectState state = tiered(wasEmbedded);
-    return level < FeatureLevel.RECOVERY || state.defersRemovals()
+    return LegacyFormat.IMMEDIATE_REMOVALS.appliesAt(level) || state.defersRemovals()
         ? state
         : state.withExpiringId(head.id);
   }
@@ -332,7 +325,7 @@ public record SubjectState(
 
   /** Returns whether the retained IDs span a range that a restore skipped. */
   public boolean spansRestore() {
-    return head.id - kept.firstId >= RESTORE_GAP;
+    return head.id - kept.firstId >= LegacyFormat.RESTORE_GAP;
   }
 
   /**
@@ -347,7 +340,7 @@ public record SubjectState(
           cursor.unsettled(
               Math.max(kept.firstId, gap.fromId), Math.min(cursor.head(head.messageId), gap.toId));
     }
-    if (ids < RESTORE_GAP) {
+    if (ids < LegacyFormat.RESTORE_GAP) {
       return ids;
     }
     long reserved = Math.max(0, head.messageId - kept.firstId + 1 - kept.messages);

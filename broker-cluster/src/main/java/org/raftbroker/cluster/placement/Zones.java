@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
-import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.cluster.metadata.LegacyCluster;
 
 /**
  * Limits how many replicas of a shard may share an availability zone. The limit is a minority of
@@ -26,8 +26,7 @@ public final class Zones {
    */
   Zones(ClusterMap map, int replicas) {
     this.map = map;
-    // Versions below this level ignore zones, and would undo the moves whenever they lead shard 0.
-    boolean isEnabled = map.levels().target() >= FeatureLevel.ISOLATION;
+    boolean isEnabled = !LegacyCluster.NO_ZONES.appliesAt(map.levels().target());
     this.limit = isEnabled ? lowestLimit(map, replicas) : replicas;
   }
 

@@ -15,12 +15,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Changes;
@@ -176,7 +176,7 @@ final class Sweeper {
   private CompletableFuture<Outcome> propose(List<Subject> subjects) {
     List<Subject> first = subjects.subList(0, shard.writer().subjectsPerEntry(subjects));
     Tenants tenants =
-        shard.writer().hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;
+        shard.writer().mayFollow(LegacyRule.SHARED_ID_FLOORS) ? Tenants.NONE : shard.tenants();
     List<String> prefixes =
         first.stream()
             .map(tenants::prefixOf)
@@ -236,7 +236,7 @@ final class Sweeper {
         RetentionPlan.of(known, policy, reader, reader.archive(), retention, clock.millis());
     if (plan.forgets()
         && retention.risksGlobalFloor(policy.subjects())
-        && !shard.writer().hasLevel(FeatureLevel.ISOLATION)) {
+        && shard.writer().mayFollow(LegacyRule.SHARED_ID_FLOORS)) {
       return false; // the empty subject keeps its row until the upgrade is finalized
     }
     return plan.forgets()

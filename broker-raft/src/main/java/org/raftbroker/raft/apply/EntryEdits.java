@@ -9,15 +9,16 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
@@ -27,7 +28,6 @@ import org.raftbroker.storage.SubjectState;
  * Changes that only one rule class reads are kept in that class.
  */
 final class EntryEdits {
-  private static final long MICROS_PER_MILLI = 1_000;
 
   /** The state before the entry. */
   final ShardView view;
@@ -66,10 +66,7 @@ final class EntryEdits {
     this.lastSubjectNumber = view.lastSubjectNumber();
     this.backlog = new Backlog(view, entry.logIndex());
     this.limits = new SubjectLimits(view, this::newRuns);
-    this.retention = view.retention();
-    if (retention.restoreFloor() == Retention.UNDECIDED) {
-      retention = retention.withRestoreFloor(Math.multiplyExact(nowMillis, MICROS_PER_MILLI));
-    }
+    this.retention = LegacyRule.resolveFloor(view.retention(), nowMillis);
     this.isTiered = view.archive().isTiered(view.level());
     this.groups = new GroupEdits(view);
     this.work = new PendingWork(view, groups, nowMillis);
@@ -99,7 +96,9 @@ final class EntryEdits {
   private SubjectState newSubject(Subject subject, long number) {
     SubjectState state =
         SubjectState.first(number, nowMillis)
-            .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
+            .above(
+                Math.max(
+                    LegacyFormat.idFloor(backlog.state().incarnation()), retention.floor(subject)));
     return isTiered ? state.tiered(false, view.level()) : state;
   }
 
@@ -172,12 +171,8 @@ final class EntryEdits {
     return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
-  /**
-   * Returns whether the maximum age is enforced by purges rather than by per-message expiration
-   * times. With purges, raising the maximum age also affects existing messages.
-   */
-  boolean sweepsMaxAge() {
-    return view.level() >= FeatureLevel.ISOLATION;
+  boolean follows(LegacyRule rule) {
+    return rule.appliesAt(view.level());
   }
 
   long agingId(Subject subject) {
@@ -189,7 +184,7 @@ final class EntryEdits {
   void endAging(Subject subject, SubjectState state) {
     long agingId = agingId(subject);
     boolean hasMaxAge = retention.limits(subject, settings(subject)).maxAgeSeconds() > 0;
-    long lastAgingId = sweepsMaxAge() ? state.lastId() : agingId;
+    long lastAgingId = follows(LegacyRule.CAPPED_EXPIRATION) ? agingId : state.lastId();
     if (agingId != 0 && (lastAgingId < state.firstId() || !hasMaxAge)) {
       aging.put(subject, 0L);
     }

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.raftbroker.group.Group;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogExpire;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
@@ -70,7 +70,7 @@ final class ExpiryRules {
 
   private void continueGroupScans() {
     List<Group> searches = new ArrayList<>(edits.view.searchingGroups());
-    if (edits.view.level() >= FeatureLevel.ISOLATION) {
+    if (!edits.follows(LegacyRule.FIXED_SCAN_ORDER)) {
       // Rotate the order of the group scans. They share one budget, which the first group would
       // otherwise always use up.
       Collections.rotate(searches, Long.hashCode(edits.logIndex * GOLDEN_RATIO));

@@ -12,9 +12,9 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Timers;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
@@ -173,8 +173,7 @@ final class GroupEdits implements GroupView {
   void clearTimers(Group group, Subject subject, Cursor cursor) {
     Timers all = cursor.timers();
     if (all.failed() > 0) {
-      // Earlier levels also discard this entry's changes to lower IDs, which leaves stale reasons.
-      long firstId = view.level() >= FeatureLevel.RECOVERY ? all.firstId() : 0;
+      long firstId = LegacyRule.STALE_FAILURE_REASONS.appliesAt(view.level()) ? 0 : all.firstId();
       reasons
           .keySet()
           .removeIf(

@@ -16,8 +16,8 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.Timers;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.KnownSubject;
@@ -84,7 +84,9 @@ final class PendingWork {
       if (!group.isOrdered() && dueMillis < pending.dueMillis()) {
         edits.schedule(group, subject, dueMillis);
       }
-      if (!group.isOrdered() && dueMillis > nowMillis && view.level() >= FeatureLevel.ISOLATION) {
+      if (!group.isOrdered()
+          && dueMillis > nowMillis
+          && !LegacyRule.NO_TIMERS.appliesAt(view.level())) {
         defer(group, subject, after.lastId(), dueMillis);
       }
       wake(group, subject);

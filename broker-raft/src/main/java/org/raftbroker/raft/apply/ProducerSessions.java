@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 
@@ -81,7 +81,7 @@ final class ProducerSessions {
    * because a sender abandons its session whenever a submission is rejected.
    */
   void retireOldOrigins() {
-    if (!hasNewOrigin || edits.view.level() < FeatureLevel.ISOLATION) {
+    if (!hasNewOrigin || edits.follows(LegacyRule.UNBOUNDED_SESSIONS)) {
       return;
     }
     List<Map.Entry<Long, OriginState>> newestFirst =

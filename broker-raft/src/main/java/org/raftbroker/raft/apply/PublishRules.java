@@ -14,9 +14,11 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogReserveIds;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Changes.NewKey;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KeyState;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
@@ -74,7 +76,8 @@ final class PublishRules {
       boolean isFirst =
           message.expectedLastId() == 0
               && known != null
-              && (known.isUnused() || head == edits.backlog.state().idFloor());
+              && (known.isUnused()
+                  || head == LegacyFormat.idFloor(edits.backlog.state().incarnation()));
       if (head != message.expectedLastId() && !isFirst) {
         return Outcome.unexpected(head);
       }
@@ -83,11 +86,10 @@ final class PublishRules {
     SubjectSettings settings = edits.retention.limits(subject, edits.settings(subject));
     long id = Math.incrementExact(state.lastId());
     int checksum = MessageFrame.checksum(state.head().checksum(), id, message.body());
-    int expirationSeconds =
-        edits.sweepsMaxAge()
-            ? settings.expirationSeconds(message.expirationSeconds())
-            : settings.cappedExpirationSeconds(message.expirationSeconds());
-    if (edits.sweepsMaxAge() && settings.maxAgeSeconds() > 0 && edits.agingId(subject) == 0) {
+    int expirationSeconds = settings.expirationSeconds(message.expirationSeconds());
+    if (edits.follows(LegacyRule.CAPPED_EXPIRATION)) {
+      expirationSeconds = LegacyRule.cappedExpiration(expirationSeconds, settings.maxAgeSeconds());
+    } else if (settings.maxAgeSeconds() > 0 && edits.agingId(subject) == 0) {
       edits.aging.put(subject, id);
     }
     long expiresAt =

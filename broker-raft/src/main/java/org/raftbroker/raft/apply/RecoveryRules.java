@@ -19,6 +19,7 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.ArchiveState;
@@ -27,6 +28,7 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
@@ -80,11 +82,11 @@ public final class RecoveryRules {
   public Changes recover(Recovery recovery, HashRange range, @Nullable ByteString newMap) {
     timeMillis = recovery.logMillis();
     level = Math.max(level, FeatureLevel.ISOLATION);
-    long floor =
-        retention.restoreFloor() == Retention.UNDECIDED
-            ? recovery.timeMillis() * 1_000
-            : retention.restoreFloor();
-    retention = retention.withRestoreFloor(Math.max(floor, archive.idFloor())).after(recovery);
+    long floor = LegacyRule.resolveFloor(retention, recovery.timeMillis()).restoreFloor();
+    retention =
+        retention
+            .withRestoreFloor(Math.max(floor, LegacyFormat.idFloor(archive.incarnation())))
+            .after(recovery);
     if (archive.open()) {
       archive =
           archive.withIncarnation(

@@ -5,15 +5,16 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogApplyRetention;
 import org.raftbroker.proto.log.LogRetention;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.SubjectState;
@@ -47,9 +48,8 @@ final class RetentionRules {
     return Outcome.of(1);
   }
 
-  /** Makes the next entry derive the shard's ID floor from its log time. */
   Outcome skipIds() {
-    edits.retention = edits.retention.withRestoreFloor(Retention.UNDECIDED);
+    edits.retention = LegacyRule.skipIds(edits.retention);
     return Outcome.NO_IDS;
   }
 
@@ -91,7 +91,7 @@ final class RetentionRules {
             edits.limits.purged(subject, state, plan.upToId()));
     if (after.firstId() > state.firstId()) {
       edits.keep(subject, state, edits.backlog.addSubject(subject, after));
-      if (edits.sweepsMaxAge()) {
+      if (!edits.follows(LegacyRule.CAPPED_EXPIRATION)) {
         edits.endAging(subject, after);
       }
     }
@@ -123,14 +123,17 @@ final class RetentionRules {
   }
 
   private @Nullable Retention withFloor(Subject subject, RetentionPolicy policy, long id) {
-    if (edits.view.level() < FeatureLevel.ISOLATION) {
+    if (edits.follows(LegacyRule.SHARED_ID_FLOORS)) {
       return edits.retention.withFloor(policy.subjects(), id);
     }
     String prefix =
         tenantPrefixes.stream().filter(subject.name()::startsWith).findFirst().orElse("");
     boolean getsOwnFloor =
         prefix.isEmpty()
-            && id - Math.max(edits.retention.floor(subject), edits.backlog.state().idFloor())
+            && id
+                    - Math.max(
+                        edits.retention.floor(subject),
+                        LegacyFormat.idFloor(edits.backlog.state().incarnation()))
                 > MAX_SHARED_FLOOR_STEP;
     return edits.retention.withTenantFloor(
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);

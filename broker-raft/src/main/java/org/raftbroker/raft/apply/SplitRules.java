@@ -5,13 +5,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
@@ -34,10 +34,7 @@ final class SplitRules {
    */
   private static final int DEAD_LETTERS = 256;
 
-  /**
-   * Limits on the cursors and dead-letter bytes pruned per entry. They apply at feature level 3 and
-   * above.
-   */
+  /** Limits on the cursors and dead-letter bytes pruned per entry. */
   private static final int CURSORS = 2_048;
 
   private static final int DEAD_LETTER_BYTES = 8 << 20;
@@ -110,7 +107,7 @@ final class SplitRules {
         SubjectState state = prune(subject);
         groups.groupsOf(subject).forEach(group -> deleteWork(group, subject, state));
         cursors += groups.groupsOf(subject).size();
-        if (cursors >= CURSORS && edits.view.level() >= FeatureLevel.ISOLATION) {
+        if (cursors >= CURSORS && !edits.follows(LegacyRule.UNBOUNDED_PRUNING)) {
           return new SplitState.Pruned("", subject.name(), 0);
         }
       }
@@ -178,7 +175,7 @@ final class SplitRules {
       if (isForeign(subject)) {
         LogDeadLetter deleted = groups.replaceDeadLetter(group, subject, letter.getId(), null);
         bytes += deleted == null ? 0 : deleted.getSerializedSize();
-        if (bytes >= DEAD_LETTER_BYTES && edits.view.level() >= FeatureLevel.ISOLATION) {
+        if (bytes >= DEAD_LETTER_BYTES && !edits.follows(LegacyRule.UNBOUNDED_PRUNING)) {
           return new SplitState.Pruned(group.name(), letter.getSubject(), letter.getId());
         }
       }

@@ -7,6 +7,7 @@ import org.raftbroker.proto.log.LogDeleteSubject;
 import org.raftbroker.proto.log.LogPurgeSubject;
 import org.raftbroker.proto.log.LogUpdateSubject;
 import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 
@@ -32,7 +33,7 @@ record SubjectRules(EntryEdits edits) {
     SubjectSettings before = edits.settings(subject);
     SubjectSettings after = CommandCodec.settings(update.getSettings()).appliedTo(before);
     SubjectSettings effective = edits.retention.limits(subject, after);
-    int maxAge = (edits.sweepsMaxAge() ? effective : after).maxAgeSeconds();
+    int maxAge = (edits.follows(LegacyRule.CAPPED_EXPIRATION) ? after : effective).maxAgeSeconds();
     if (maxAge == 0) {
       edits.aging.put(subject, 0L);
     } else if (before.maxAgeSeconds() == 0 || maxAge < before.maxAgeSeconds()) {

@@ -10,7 +10,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -25,6 +24,7 @@ import org.raftbroker.storage.ArchiveQuery;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
@@ -172,7 +172,7 @@ final class Resynchronizer {
    * overwrite the messages.
    */
   void beforeWrite(long upToIndex, long logMillis) {
-    if (reader.level() >= FeatureLevel.RECOVERY) {
+    if (!LegacyFormat.NO_LOG_POSITION.appliesAt(reader.level())) {
       ArchiveException.join(
           archive.setPosition(
               new LogPosition(

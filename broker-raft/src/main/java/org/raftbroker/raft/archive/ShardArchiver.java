@@ -13,7 +13,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
@@ -31,6 +30,8 @@ import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LegacyFormat;
+import org.raftbroker.storage.ShardPhase;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.slf4j.Logger;
@@ -148,7 +149,7 @@ final class ShardArchiver {
     }
     if (state.archivedIndex() < 0
         && !isTiered()
-        && shard.writer().isRaisingTo(FeatureLevel.ISOLATION)) {
+        && shard.writer().isRaisingTo(ShardPhase.INITIALIZED_LEVEL)) {
       // Postpone archiving until this new cluster has raised its feature level. At the higher
       // level, nodes keep their local copies of archived messages.
       return StepResult.IDLE;
@@ -328,7 +329,7 @@ final class ShardArchiver {
 
   /** See {@link SubjectState#defersRemovals}. */
   private boolean defersRemovals() {
-    return reader.level() >= FeatureLevel.RECOVERY;
+    return !LegacyFormat.IMMEDIATE_REMOVALS.appliesAt(reader.level());
   }
 
   /**

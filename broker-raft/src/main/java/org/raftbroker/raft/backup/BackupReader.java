@@ -19,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
@@ -30,6 +29,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -141,7 +141,8 @@ public final class BackupReader implements BackupSource, AutoCloseable {
           "this cluster was restored for a recovery drill (restore.drill) and cannot be backed up,"
               + " because its backups would replace those of the original cluster");
     }
-    if (store.reader().archive().open() && store.reader().level() < FeatureLevel.ISOLATION) {
+    if (store.reader().archive().open()
+        && LegacyFormat.NO_LOCAL_COPIES.appliesAt(store.reader().level())) {
       throw new BrokerException(
           Reason.BACKUP_REFUSED,
           "backups with archive.enabled require feature level 3; run \"brokerctl cluster"
@@ -162,7 +163,8 @@ public final class BackupReader implements BackupSource, AutoCloseable {
         new Lease(
             replica,
             List.of(),
-            System.nanoTime())); // registered first, so that a failed checkpoint is also deleted
+            fileThread
+                .nanoTime())); // registered first, so that a failed checkpoint is also deleted
     replica.logReaders().need(store.appliedIndex() + 1);
     store.checkpoint(directory);
     try {
@@ -175,7 +177,7 @@ public final class BackupReader implements BackupSource, AutoCloseable {
     long aheadMillis = Math.max(0, store.reader().lastTimeMillis() - nowMillis);
     long timeMillis = aheadMillis <= MAX_SKEW.toMillis() ? nowMillis + aheadMillis : nowMillis;
     List<File> files = files(directory, replica.number());
-    leases.put(id, new Lease(replica, files, System.nanoTime()));
+    leases.put(id, new Lease(replica, files, fileThread.nanoTime()));
     return new Checkpoint(
         id,
         data.clusterId(),
@@ -233,7 +235,7 @@ public final class BackupReader implements BackupSource, AutoCloseable {
               + " checkpoint to free disk space; create another checkpoint");
     }
     leases.remove(id);
-    leases.put(id, new Lease(lease.replica, lease.files, System.nanoTime()));
+    leases.put(id, new Lease(lease.replica, lease.files, fileThread.nanoTime()));
     Path file = data.checkpoints().resolve(id).resolve(name);
     if (offset == 0 && isTable(name)) {
       // Verify the file, so that corrupt data is never backed up.
@@ -258,7 +260,7 @@ public final class BackupReader implements BackupSource, AutoCloseable {
 
   private void deleteUnwanted() throws IOException {
     for (Map.Entry<String, Lease> each : Map.copyOf(leases).entrySet()) {
-      boolean isUnread = System.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
+      boolean isUnread = fileThread.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
       if ((isUnread || each.getValue().replica.isNearlyFull()) && remove(each.getKey())) {
         log.atWarn()
             .addKeyValue("shard", each.getValue().replica.number())

@@ -1,6 +1,7 @@
 package org.raftbroker.raft.backup;
 
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * Tracks the lowest log index that backups have recently read, so that log compaction retains those
@@ -10,10 +11,17 @@ import java.util.concurrent.TimeUnit;
 public final class LogReaders {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+  private final LongSupplier nanoClock;
+
   // The lowest indexes read in the current and previous periods. All guarded by "this".
   private long current = Long.MAX_VALUE;
   private long previous = Long.MAX_VALUE;
-  private long sinceNanos = System.nanoTime();
+  private long sinceNanos;
+
+  public LogReaders(LongSupplier nanoClock) {
+    this.nanoClock = nanoClock;
+    this.sinceNanos = nanoClock.getAsLong();
+  }
 
   synchronized void need(long index) {
     advance();
@@ -30,7 +38,7 @@ public final class LogReaders {
   }
 
   private void advance() {
-    long periods = (System.nanoTime() - sinceNanos) / PERIOD_NANOS;
+    long periods = (nanoClock.getAsLong() - sinceNanos) / PERIOD_NANOS;
     if (periods > 0) {
       previous = periods == 1 ? current : Long.MAX_VALUE;
       current = Long.MAX_VALUE;

@@ -64,7 +64,7 @@ public abstract class ManagedReplica
   private final Voters voters;
   private final ReplicaFiles files;
   private final BootstrapRecord bootstrap;
-  private final LogReaders logReaders = new LogReaders();
+  private final LogReaders logReaders;
 
   protected volatile @Nullable ApplyListener listener;
 
@@ -96,6 +96,7 @@ public abstract class ManagedReplica
     this.files = new ReplicaFiles(data, number, logDirectory);
     this.lifecycle = new ReplicaLifecycle(number, data.quarantine(number));
     this.reader = new GuardedReader(number, this::problem, this::damaged);
+    this.logReaders = new LogReaders(host.timer::nanoTime);
     this.health =
         new ReplicaHealth(
             host.selfId,

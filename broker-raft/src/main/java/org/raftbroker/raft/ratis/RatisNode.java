@@ -276,7 +276,8 @@ public final class RatisNode implements AutoCloseable {
   }
 
   private RaftServer newServer(Settings settings, RaftProperties properties) throws IOException {
-    CatchUpThrottle pace = new CatchUpThrottle(settings.raft.catchUpBytesPerSecond());
+    CatchUpThrottle pace =
+        new CatchUpThrottle(settings.raft.catchUpBytesPerSecond(), timer::nanoTime);
     var snapshots =
         new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, timer::nanoTime);
     RaftTransport.Settings transport =

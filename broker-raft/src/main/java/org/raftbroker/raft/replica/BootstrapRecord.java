@@ -45,7 +45,7 @@ public final class BootstrapRecord {
   private volatile State state;
   private volatile String clusterId = "";
   private volatile String restorePoint = "";
-  private int level = FeatureLevel.FIRST; // guarded by this
+  private volatile int level = FeatureLevel.FIRST;
   private volatile SortedMap<String, String> firstDisks = new TreeMap<>();
   private final SortedMap<Integer, List<String>> firstVoters = new TreeMap<>();
   // The Raft addresses of the child shards' initial voters. They are stored here because they may
@@ -267,7 +267,7 @@ public final class BootstrapRecord {
     state = next;
   }
 
-  synchronized int level() {
+  int level() {
     return level;
   }
 }

@@ -18,11 +18,7 @@ public final class CatchUpThrottle {
   // The earliest time at which the rate limit admits more bytes. Guarded by "this".
   private long paidUntilNanos;
 
-  public CatchUpThrottle(long bytesPerSecond) {
-    this(bytesPerSecond, System::nanoTime);
-  }
-
-  CatchUpThrottle(long bytesPerSecond, LongSupplier nanoClock) {
+  public CatchUpThrottle(long bytesPerSecond, LongSupplier nanoClock) {
     this.bytesPerSecond = bytesPerSecond;
 
     this.nanoClock = nanoClock;

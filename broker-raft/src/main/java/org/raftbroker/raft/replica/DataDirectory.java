@@ -11,10 +11,10 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Properties;
 import java.util.UUID;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.health.DiskConfig;
+import org.raftbroker.storage.ShardPhase;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -184,13 +184,13 @@ public final class DataDirectory implements AutoCloseable {
     boolean addsArchive =
         Boolean.parseBoolean(wanted.getProperty(ARCHIVE))
             && !Boolean.parseBoolean(found.getProperty(ARCHIVE));
-    if (addsArchive && level < FeatureLevel.ISOLATION) {
+    if (addsArchive && level < ShardPhase.INITIALIZED_LEVEL) {
       throw new IOException(
           String.format(
               "%s belongs to a cluster at feature level %s, but enabling the archive"
                   + " requires level %s; start without archive.enabled, and run 'brokerctl"
                   + " cluster finalize' first",
-              file.getParent(), level, FeatureLevel.ISOLATION));
+              file.getParent(), level, ShardPhase.INITIALIZED_LEVEL));
     }
     if (addsArchive) {
       wanted.remove(

@@ -53,6 +53,7 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
@@ -747,7 +748,7 @@ final class ApplierTest {
   @Test
   void newSubjectDoesNotReuseIdsAfterRecoveries() {
     startAtFirstLevel();
-    long floor = 2 * ArchiveState.SKIPPED_IDS;
+    long floor = 2 * LegacyFormat.SKIPPED_IDS;
     apply(1, Command.adoptSubjects(new Incarnation(3, 7), List.of()));
     openArchiveAndRaiseLevel(2, 3);
 
@@ -764,7 +765,7 @@ final class ApplierTest {
   @Test
   void acceptsExpectedLastIdZeroForNewSubjectDespiteIdFloor() {
     startAtFirstLevel();
-    long first = ArchiveState.SKIPPED_IDS + 1;
+    long first = LegacyFormat.SKIPPED_IDS + 1;
     openArchiveAndRaiseLevel(1, 2);
     apply(2, Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
     NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);

@@ -36,7 +36,7 @@ final class RaftRequestHandlerTest {
   private final RaftRequestHandler responses =
       new RaftRequestHandler(
           server(),
-          new CatchUpThrottle(1 << 20),
+          new CatchUpThrottle(1 << 20, System::nanoTime),
           new SnapshotReservations<>(() -> Long.MAX_VALUE, System::nanoTime),
           group -> false,
           group -> started,

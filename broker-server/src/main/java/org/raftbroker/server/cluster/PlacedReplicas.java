@@ -4,9 +4,11 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.ReplicaDirectory;
 
 /**
@@ -15,11 +17,19 @@ import org.raftbroker.raft.ReplicaDirectory;
  */
 public final class PlacedReplicas implements ReplicaDirectory {
   private final CurrentMap current;
+  private final IntSupplier diskLevel;
+  private final boolean hasArchive;
   private volatile List<List<String>> replicas;
   private volatile List<List<String>> placements;
 
-  public PlacedReplicas(CurrentMap current) {
+  /**
+   * Creates the directory. {@code diskLevel} supplies the cluster's target level, as recorded on
+   * this disk.
+   */
+  public PlacedReplicas(CurrentMap current, IntSupplier diskLevel, boolean hasArchive) {
     this.current = current;
+    this.diskLevel = diskLevel;
+    this.hasArchive = hasArchive;
     this.placements = current.map().placements();
     this.replicas = placements;
     current.watch(this::follow);
@@ -62,5 +72,14 @@ public final class PlacedReplicas implements ReplicaDirectory {
   @Override
   public @Nullable BrokerException rejection(int level) {
     return current.map().levels().rejection(level);
+  }
+
+  @Override
+  public int initialLevel() {
+    // A shard must not be ahead of the databases, which reach the target level when they are
+    // claimed.
+    return hasArchive && current.map().archiveId().isEmpty()
+        ? FeatureLevel.FIRST
+        : diskLevel.getAsInt();
   }
 }

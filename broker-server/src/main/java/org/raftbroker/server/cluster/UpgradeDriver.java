@@ -9,6 +9,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.Levels;
@@ -45,6 +46,7 @@ public final class UpgradeDriver {
   private final IntConsumer raiseArchive;
   private final IntPredicate isArchiveBelow;
   private final InstantSource clock;
+  private final LongSupplier nanoClock;
 
   // The feature level that this node has raised the cluster to. Each new leader repeats the
   // operation once, because a database may have been restored to a lower level.
@@ -65,7 +67,8 @@ public final class UpgradeDriver {
       Shards shards,
       IntConsumer raiseArchive,
       IntPredicate isArchiveBelow,
-      InstantSource clock) {
+      InstantSource clock,
+      LongSupplier nanoClock) {
     this.config = config;
     this.editor = editor;
     this.leadsTheMap = leadsTheMap;
@@ -73,6 +76,7 @@ public final class UpgradeDriver {
     this.raiseArchive = raiseArchive;
     this.isArchiveBelow = isArchiveBelow;
     this.clock = clock;
+    this.nanoClock = nanoClock;
   }
 
   public void start(Scheduler maintenance) {
@@ -99,7 +103,7 @@ public final class UpgradeDriver {
       return;
     }
     ExecutionException last = failure;
-    if (last != null && System.nanoTime() - failedNanos < PAUSE.toNanos()) {
+    if (last != null && nanoClock.getAsLong() - failedNanos < PAUSE.toNanos()) {
       throw last;
     }
     try {
@@ -125,7 +129,7 @@ public final class UpgradeDriver {
                 ? "a shard is not responding"
                 : cause.getMessage());
     failure = new ExecutionException(why, e);
-    failedNanos = System.nanoTime();
+    failedNanos = nanoClock.getAsLong();
   }
 
   private ClusterMap timed(ClusterMap map) {

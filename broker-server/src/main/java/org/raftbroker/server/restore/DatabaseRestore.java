@@ -31,12 +31,12 @@ import org.raftbroker.proto.log.LogRecovery;
 import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.staging.StagedReplica;
-import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.RecoveryTables.Snapshot;
@@ -165,7 +165,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
                 .setClusterMap(firstMap.withArchiveId(catalog.archiveId()).encode());
     long incarnation =
         catalog.shard(range.number() % firstShards()).map(ArchivedShard::incarnation).orElse(0L);
-    long floor = new ArchiveState(new Incarnation(incarnation, 0), true).idFloor();
+    long floor = LegacyFormat.idFloor(new Incarnation(incarnation, 0));
     header
         .getRetentionBuilder()
         .setRestoreFloor(Math.max(floor, header.getRetention().getRestoreFloor()));

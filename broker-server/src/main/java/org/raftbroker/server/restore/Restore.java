@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.BackupException;
@@ -24,6 +25,7 @@ public final class Restore {
   private final ClusterRecovery recovery;
   private final DataDirectory data;
   private final RocksStores stores;
+  private final LongSupplier nanoClock;
   private volatile @Nullable RecoveryPlan proposed;
   private @Nullable BackupException failure;
   private long failedNanos;
@@ -35,10 +37,12 @@ public final class Restore {
     void run() throws IOException;
   }
 
-  public Restore(ClusterRecovery recovery, DataDirectory data, RocksStores stores) {
+  public Restore(
+      ClusterRecovery recovery, DataDirectory data, RocksStores stores, LongSupplier nanoClock) {
     this.recovery = recovery;
     this.data = data;
     this.stores = stores;
+    this.nanoClock = nanoClock;
   }
 
   /**
@@ -135,7 +139,7 @@ public final class Restore {
   }
 
   private void attempt(Step step) throws IOException {
-    if (failure != null && System.nanoTime() - failedNanos < PAUSE.toNanos()) {
+    if (failure != null && nanoClock.getAsLong() - failedNanos < PAUSE.toNanos()) {
       throw failure;
     }
     try {
@@ -146,7 +150,7 @@ public final class Restore {
               ? BackupException.text(io)
               : Objects.requireNonNullElse(e.getMessage(), e.toString());
       failure = new BackupException("cannot restore: " + why);
-      failedNanos = System.nanoTime();
+      failedNanos = nanoClock.getAsLong();
       throw failure;
     }
   }

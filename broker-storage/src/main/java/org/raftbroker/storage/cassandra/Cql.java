@@ -5,6 +5,7 @@ import com.datastax.oss.driver.api.core.cql.PreparedStatement;
 import java.util.EnumMap;
 import java.util.Map;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.storage.LegacyFormat;
 
 /**
  * The CQL statements for the archive's reads, writes and removals. Values are bound, never part of
@@ -100,7 +101,8 @@ enum Cql {
   static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
     String columns =
-        "id, frame, parts" + (level >= FeatureLevel.RECOVERY ? ", " + MessageColumns.NAMES : "");
+        "id, frame, parts"
+            + (LegacyFormat.OPAQUE_FRAMES.appliesAt(level) ? "" : ", " + MessageColumns.NAMES);
     for (Cql cql : values()) {
       if (level >= cql.minLevel) {
         prepared.put(cql, session.prepare(cql.text.formatted(keyspace, columns)));

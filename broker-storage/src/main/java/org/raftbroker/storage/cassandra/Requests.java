@@ -11,8 +11,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
 /**
@@ -50,7 +50,7 @@ final class Requests {
    * has no index rows.
    */
   boolean omitsFirstBuckets() {
-    return level() >= FeatureLevel.ISOLATION;
+    return !LegacyFormat.INDEXED_FIRST_BUCKETS.appliesAt(level());
   }
 
   /** Returns the keyspace's feature level at the last check, or 0 without a connection. */
@@ -60,7 +60,7 @@ final class Requests {
 
   /** Returns whether rows may have {@link MessageColumns}, and if so, updates {@link #level}. */
   CompletableFuture<Boolean> detectMessageColumns() {
-    if (level() >= FeatureLevel.RECOVERY) {
+    if (!LegacyFormat.OPAQUE_FRAMES.appliesAt(level())) {
       return CompletableFuture.completedFuture(true);
     }
     return connection

@@ -12,11 +12,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
 /**
@@ -98,7 +98,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
    */
   private List<Needed> missing(
       Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
-    boolean indexesAll = level < FeatureLevel.ISOLATION;
+    boolean indexesAll = LegacyFormat.INDEXED_FIRST_BUCKETS.appliesAt(level);
     Map<IndexRows.Key, Long> expiryByRow = new LinkedHashMap<>();
     byPartition.forEach(
         (partition, messages) -> {
@@ -231,7 +231,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
   }
 
   private boolean hasColumns() {
-    return level >= FeatureLevel.RECOVERY;
+    return !LegacyFormat.OPAQUE_FRAMES.appliesAt(level);
   }
 
   private static boolean isLarge(StoredMessage message) {

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.Database.Row;
 import org.rocksdb.RocksDBException;
@@ -42,7 +42,7 @@ record MessageLog(Database db) {
     byte[] value = message.frame();
     long position = position(changes.logIndex(), offset);
     boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
-    if (changes.level() >= FeatureLevel.RECOVERY
+    if (!LegacyFormat.INLINE_FRAMES.appliesAt(changes.level())
         && !isRun
         && value.length >= MIN_FRAME_BYTES
         && position != FramePointer.INLINE) {

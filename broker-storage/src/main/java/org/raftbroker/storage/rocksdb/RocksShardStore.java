@@ -14,7 +14,6 @@ import java.util.concurrent.locks.StampedLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -23,6 +22,7 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -292,7 +292,8 @@ public final class RocksShardStore implements AutoCloseable {
             Rows.value(run.toId()));
       }
       for (BacklogRange run : changes.backlog()) {
-        long logMillis = position.level() >= FeatureLevel.RECOVERY ? changes.timeMillis() : 0;
+        long logMillis =
+            LegacyFormat.NO_LOG_POSITION.appliesAt(position.level()) ? 0 : changes.timeMillis();
         batch.put(Rows.backlogKey(run), Rows.backlogValue(run, logMillis));
       }
       VersionedMap replaced = changes.clusterMap();

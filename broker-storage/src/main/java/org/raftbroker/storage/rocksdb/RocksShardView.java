@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -16,6 +15,7 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
@@ -92,7 +92,9 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
   }
 
   private int maxRemovalSubjects() {
-    return level() < FeatureLevel.ISOLATION ? Integer.MAX_VALUE : MAX_REMOVAL_SUBJECTS;
+    return LegacyFormat.UNBOUNDED_REMOVALS.appliesAt(level())
+        ? Integer.MAX_VALUE
+        : MAX_REMOVAL_SUBJECTS;
   }
 
   @Override

@@ -10,11 +10,11 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Timers;
 import org.raftbroker.group.Timers.Order;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.BacklogCounts;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
@@ -165,7 +165,7 @@ final class BacklogCensus {
             && (notDue.size() >= Cursor.MAX_OPEN
                 || (others > Cursor.MAX_OPEN
                     && pending.dueMillis() > nowMillis
-                    && reader.level() < FeatureLevel.ISOLATION));
+                    && LegacyRule.NO_TIMERS.appliesAt(reader.level())));
     sample.leased += leased;
     sample.retrying += retrying;
     sample.delayed += delayed;

@@ -19,9 +19,9 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Step;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.GroupReader;
 import org.raftbroker.storage.SubjectState;
 
@@ -187,7 +187,11 @@ final class SubjectScheduler {
   private SubjectQueue add(Subject subject, Cursor cursor, long nowMillis) {
     SubjectQueue queue =
         SubjectQueue.of(
-            group, subject, cursor, nowMillis, () -> reader.level() >= FeatureLevel.ISOLATION);
+            group,
+            subject,
+            cursor,
+            nowMillis,
+            () -> !LegacyRule.NO_TIMERS.appliesAt(reader.level()));
     queue.placement.bucket = group.bucket(subject);
     queues.put(subject, queue);
     return queue;
