@@ -73,12 +73,6 @@
       <artifactId>java-driver-core</artifactId>
     </dependency>
     <dependency>
-      <!-- The client for another broker that testing/compare measures. -->
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka-clients</artifactId>
-      <version>4.4.0</version>
-    </dependency>
-    <dependency>
       <groupId>org.awaitility</groupId>
       <artifactId>awaitility</artifactId>
     </dependency>

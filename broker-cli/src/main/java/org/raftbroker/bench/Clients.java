@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.message.Failures;
 
 /**
  * The clients of a measurement. Each client first connects to its assigned node and fails over to
@@ -50,7 +51,7 @@ final class Clients implements AutoCloseable {
 
   /** Returns the gRPC status code to record for a failed call. */
   static Status.Code code(@Nullable Throwable failure) {
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable cause = Failures.unwrap(failure);
     return cause instanceof BrokerClientException rejection
         ? rejection.code()
         : Status.Code.UNKNOWN;

@@ -37,7 +37,7 @@ public final class BrokerException extends RuntimeException {
 
   /** Returns the reason for a future's failure, or null if the failure is not a broker error. */
   public static @Nullable Reason reasonOf(Throwable failure) {
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable cause = Failures.unwrap(failure);
     return cause instanceof BrokerException rejection ? rejection.reason : null;
   }
 
@@ -59,10 +59,7 @@ public final class BrokerException extends RuntimeException {
    * otherwise}.
    */
   public static BrokerException of(Throwable failure, Reason otherwise) {
-    Throwable cause =
-        failure instanceof CompletionException && failure.getCause() != null
-            ? failure.getCause()
-            : failure;
+    Throwable cause = Failures.unwrap(failure);
     return cause instanceof BrokerException rejection
         ? rejection
         : new BrokerException(otherwise, cause.getMessage() + "; retry later");

@@ -7,11 +7,11 @@ import java.util.concurrent.ExecutionException;
 public final class Failures {
   private Failures() {}
 
-  /** Returns a future's failure without the wrapper that the future has added, if any. */
+  /** Returns a future's failure without the wrappers that futures have added. */
   public static Throwable unwrap(Throwable failure) {
     boolean isWrapper =
         failure instanceof CompletionException || failure instanceof ExecutionException;
-    return isWrapper && failure.getCause() != null ? failure.getCause() : failure;
+    return isWrapper && failure.getCause() != null ? unwrap(failure.getCause()) : failure;
   }
 
   /** Returns the innermost cause. */

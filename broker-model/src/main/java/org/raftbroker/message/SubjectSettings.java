@@ -1,5 +1,7 @@
 package org.raftbroker.message;
 
+import org.raftbroker.proto.log.LogSettings;
+
 /**
  * Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
  *
@@ -33,5 +35,15 @@ public record SubjectSettings(
    */
   public int expirationSeconds(int requested) {
     return requested == 0 ? defaultExpirationSeconds : requested;
+  }
+
+  public LogSettings toProto() {
+    return LogSettings.newBuilder()
+        .setDefaultExpirationSeconds(defaultExpirationSeconds)
+        .setMaxBodyBytes(maxBodyBytes)
+        .setMaxMessages(maxMessages)
+        .setMaxAgeSeconds(maxAgeSeconds)
+        .setMaxBytes(maxBytes)
+        .build();
   }
 }

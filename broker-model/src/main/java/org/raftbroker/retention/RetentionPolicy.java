@@ -21,13 +21,7 @@ public record RetentionPolicy(
   public LogRetentionPolicy toProto() {
     return LogRetentionPolicy.newBuilder()
         .setSubjects(subjects.toString())
-        .setLimits(
-            LogSettings.newBuilder()
-                .setDefaultExpirationSeconds(limits.defaultExpirationSeconds())
-                .setMaxBodyBytes(limits.maxBodyBytes())
-                .setMaxMessages(limits.maxMessages())
-                .setMaxAgeSeconds(limits.maxAgeSeconds())
-                .setMaxBytes(limits.maxBytes()))
+        .setLimits(limits.toProto())
         .setRemoveSettled(removeSettled)
         .setForgetAfterSeconds(forgetAfterSeconds)
         .build();

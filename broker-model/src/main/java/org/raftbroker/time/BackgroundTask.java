@@ -4,10 +4,9 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Failures;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -113,7 +112,7 @@ public final class BackgroundTask {
       // Ignore the failure, because shutdown aborts running steps.
       return;
     }
-    Throwable cause = unwrap(thrown);
+    Throwable cause = Failures.unwrap(thrown);
     finishedNanos = tasks.nanoTime();
     if (failure == null) {
       failingSinceNanos = finishedNanos;
@@ -140,21 +139,13 @@ public final class BackgroundTask {
     }
   }
 
-  private static Throwable unwrap(Throwable thrown) {
-    Throwable cause = thrown.getCause();
-    return cause != null
-            && (thrown instanceof ExecutionException || thrown instanceof CompletionException)
-        ? unwrap(cause)
-        : thrown;
-  }
-
   /**
    * Distinguishes programming errors from outages, which have checked or dedicated exception types.
    * An {@link IllegalStateException} in a future is not a bug, because a replica that is starting
    * or stopping fails proposals with that exception.
    */
   private static boolean isBug(Throwable thrown) {
-    Throwable cause = unwrap(thrown);
+    Throwable cause = Failures.unwrap(thrown);
     return cause instanceof Error
         || (cause instanceof RuntimeException
             && Set.of("java.lang", "java.util", "java.nio", "java.time")

@@ -31,14 +31,7 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
   }
 
   private static ScheduledExecutorService pool(String name, int threads) {
-    var pool =
-        new ScheduledThreadPoolExecutor(
-            threads,
-            task -> {
-              Thread thread = new Thread(task, name);
-              thread.setDaemon(true);
-              return thread;
-            });
+    var pool = new ScheduledThreadPoolExecutor(threads, new DaemonThreads(name));
     pool.setRemoveOnCancelPolicy(true);
     return pool;
   }

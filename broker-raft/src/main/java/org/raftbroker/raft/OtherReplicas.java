@@ -3,11 +3,11 @@ package org.raftbroker.raft;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.message.Reason;
 
 /**
@@ -99,7 +99,7 @@ final class OtherReplicas {
     }
 
     private CompletableFuture<T> resume(Throwable failure) {
-      Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+      Throwable cause = Failures.unwrap(failure);
       if (cause instanceof BrokerException rejection && !isReplicaError(rejection.reason())) {
         return CompletableFuture.failedFuture(rejection);
       }

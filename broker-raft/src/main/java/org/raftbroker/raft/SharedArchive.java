@@ -1,9 +1,9 @@
 package org.raftbroker.raft;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Reason;
 import org.raftbroker.storage.Archive;
@@ -54,7 +54,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
       CompletableFuture<T> read) {
     return read.exceptionallyCompose(
         failure -> {
-          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+          Throwable cause = Failures.unwrap(failure);
           return CompletableFuture.failedFuture(
               cause instanceof ArchiveException
                   ? new BrokerException(

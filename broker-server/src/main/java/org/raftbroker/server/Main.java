@@ -21,6 +21,7 @@ import org.raftbroker.server.config.ShutdownConfig;
 import org.raftbroker.server.restore.ClusterRecovery;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.slf4j.Logger;
@@ -280,20 +281,17 @@ public final class Main implements Callable<Integer> {
     if (dev == null && !started.isDone()) {
       return; // do not wait: log replay can be slow, and is safe to interrupt
     }
-    Thread watchdog =
-        new Thread(
-            () -> {
-              try {
-                TimeUnit.SECONDS.sleep(stopTimeout.toSeconds() + STOP_GRACE_SECONDS);
-                log.atError().log("shutdown timed out; killing the process");
-                Runtime.getRuntime().halt(EXIT_FAILED);
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              }
-            },
-            "stop-watchdog");
-    watchdog.setDaemon(true);
-    watchdog.start();
+    DaemonThreads.start(
+        "stop-watchdog",
+        () -> {
+          try {
+            TimeUnit.SECONDS.sleep(stopTimeout.toSeconds() + STOP_GRACE_SECONDS);
+            log.atError().log("shutdown timed out; killing the process");
+            Runtime.getRuntime().halt(EXIT_FAILED);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          }
+        });
     BrokerNode node = started.join();
     if (node == null) {
       return;

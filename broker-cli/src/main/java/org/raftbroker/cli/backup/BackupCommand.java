@@ -24,6 +24,7 @@ import org.raftbroker.cli.framework.TextTable;
 import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.RecordBackupRequest;
+import org.raftbroker.time.DaemonThreads;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -166,9 +167,7 @@ public final class BackupCommand {
       throws InterruptedException {
     Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;
     AtomicReference<LogCopy> current = new AtomicReference<>(first.log());
-    Thread reporter = new Thread(() -> keepReporting(current), "report");
-    reporter.setDaemon(true);
-    reporter.start();
+    DaemonThreads.start("report", () -> keepReporting(current));
     attempt(() -> prune(repository, plan));
     while (true) {
       LogCopy log = Objects.requireNonNull(current.get());

@@ -6,6 +6,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.DaemonThreads;
 
 /**
  * Keeps the archive and the catalog up to date for all shards that this node leads, using one
@@ -33,8 +34,8 @@ public final class Archiver implements AutoCloseable {
     shards.watch(
         shard -> {
           ShardTier tier = new ShardTier(shard, context, tasks);
-          Thread thread = new Thread(() -> run(tier), "archiver-" + shard.number());
-          thread.setDaemon(true);
+          Thread thread =
+              new DaemonThreads("archiver-" + shard.number()).newThread(() -> run(tier));
           tiers.add(tier);
           threads.add(thread);
           thread.start();

@@ -332,7 +332,7 @@ public final class CommandCodec {
               .setBytes(known.bytes())
               .setFirstId(known.firstId())
               .setCreatedAtMillis(known.createdAtMillis())
-              .setSettings(toProto(known.settings()))
+              .setSettings(known.settings().toProto())
               .setContinued(adopted.continued());
       for (ReservedRange run : adopted.reserved()) {
         subject.addReserved(LogIdRange.newBuilder().setFromId(run.fromId()).setToId(run.toId()));
@@ -360,16 +360,6 @@ public final class CommandCodec {
             .map(run -> new ReservedRange(name, run.getFromId(), run.getToId()))
             .toList(),
         subject.getContinued());
-  }
-
-  private static LogSettings toProto(SubjectSettings settings) {
-    return LogSettings.newBuilder()
-        .setDefaultExpirationSeconds(settings.defaultExpirationSeconds())
-        .setMaxBodyBytes(settings.maxBodyBytes())
-        .setMaxMessages(settings.maxMessages())
-        .setMaxAgeSeconds(settings.maxAgeSeconds())
-        .setMaxBytes(settings.maxBytes())
-        .build();
   }
 
   static LogSettings toProto(SettingsChange change) {

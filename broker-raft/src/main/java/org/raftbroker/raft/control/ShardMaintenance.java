@@ -8,7 +8,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -25,6 +24,7 @@ import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.retention.ExpiryTask;
 import org.raftbroker.raft.retention.MaxAgeTask;
 import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,9 +103,10 @@ public final class ShardMaintenance implements AutoCloseable {
     this.shared = shared;
     this.logBudget = logBudget;
     this.wanted = wanted;
-    this.steps = Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, daemon("replica-moves"));
+    this.steps =
+        Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, new DaemonThreads("replica-moves"));
     this.shards = shards;
-    ExecutorService handOvers = Executors.newCachedThreadPool(daemon("hand-over"));
+    ExecutorService handOvers = Executors.newCachedThreadPool(new DaemonThreads("hand-over"));
     threads.add(handOvers);
     threads.add(steps);
     this.byShard =
@@ -278,14 +279,5 @@ public final class ShardMaintenance implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-  }
-
-  /** Returns a factory for daemon threads with the given name. */
-  public static ThreadFactory daemon(String name) {
-    return task -> {
-      Thread thread = new Thread(task, name);
-      thread.setDaemon(true);
-      return thread;
-    };
   }
 }

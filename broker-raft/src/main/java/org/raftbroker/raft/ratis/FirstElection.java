@@ -9,7 +9,7 @@ import org.apache.ratis.server.protocol.TermIndex;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
-import org.raftbroker.raft.control.ShardMaintenance;
+import org.raftbroker.time.DaemonThreads;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +30,7 @@ record FirstElection(String selfId, Peers peers) {
    * Campaigns on a new thread. {@code entry} is the split entry, at which the child's log starts.
    */
   void start(RaftGroupHandle child, SplitShard split, Entry entry) {
-    ShardMaintenance.daemon("campaign").newThread(() -> campaign(child, split, entry)).start();
+    DaemonThreads.start("campaign", () -> campaign(child, split, entry));
   }
 
   private void campaign(RaftGroupHandle child, SplitShard split, Entry entry) {

@@ -59,6 +59,7 @@ import org.raftbroker.raft.replica.Scrubber;
 import org.raftbroker.raft.replica.SnapshotReservations;
 import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
@@ -82,7 +83,7 @@ public final class RatisNode implements AutoCloseable {
   private final Scheduler timer;
   private final Scheduler diskReads;
   private final ExecutorService responses =
-      Executors.newFixedThreadPool(2, ShardMaintenance.daemon("raft-answers"));
+      Executors.newFixedThreadPool(2, new DaemonThreads("raft-answers"));
   final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;

@@ -14,6 +14,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,8 +30,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   private static final long WARN_EVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final NodeCredentials credentials;
-  private final Executor threads =
-      Executors.newCachedThreadPool(task -> RpcServer.daemon(task, "proof"));
+  private final Executor threads = Executors.newCachedThreadPool(new DaemonThreads("proof"));
   private final BlockingQueue<AuthenticatedSocket> proven = new LinkedBlockingQueue<>();
 
   // Guarded by itself; oldest first.

@@ -17,6 +17,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
@@ -78,14 +79,8 @@ public final class RpcServer implements AutoCloseable {
     this.credentials = credentials;
     this.responses = responses;
     this.maxRequestBytes = maxRequestBytes;
-    this.threads = Executors.newCachedThreadPool(task -> daemon(task, "rpc"));
+    this.threads = Executors.newCachedThreadPool(new DaemonThreads("rpc"));
     this.keepalive = SystemScheduler.create("rpc-keepalive", 1);
-  }
-
-  static Thread daemon(Runnable task, String name) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    return thread;
   }
 
   /** Opens the port; fails if it is in use. */

@@ -19,6 +19,7 @@ import org.raftbroker.cluster.bootstrap.Bootstrap.Join;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Wait;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.message.Failures;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.time.BackgroundTask;
@@ -287,10 +288,7 @@ public final class ClusterJoin {
   }
 
   private static String rootMessage(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
+    Throwable root = Failures.root(failure);
     return root instanceof TimeoutException
         ? "request timed out"
         : String.valueOf(root.getMessage());

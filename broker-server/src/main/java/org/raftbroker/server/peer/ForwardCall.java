@@ -5,11 +5,12 @@ import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
 import org.raftbroker.raft.ForwardedSubmissions;
@@ -112,7 +113,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     if (outcomes != null) {
       return response.setOutcomes(CommandCodec.outcomesToProto(outcomes)).build();
     }
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable cause = Failures.unwrap(Objects.requireNonNull(failure));
     if (cause instanceof BrokerException rejection && Peers.isPublishError(rejection)) {
       return response.setNoPublishes(rejection.toProto()).build();
     }

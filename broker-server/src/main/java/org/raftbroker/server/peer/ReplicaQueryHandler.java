@@ -2,8 +2,8 @@ package org.raftbroker.server.peer;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.BoundsQuery;
@@ -38,8 +38,7 @@ record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards)
     return reply
         .exceptionallyCompose(
             failure -> {
-              Throwable cause =
-                  failure instanceof CompletionException ? failure.getCause() : failure;
+              Throwable cause = Failures.unwrap(failure);
               return cause instanceof BrokerException rejection
                   ? CompletableFuture.completedFuture(ReplicaFormat.rejection(rejection))
                   : CompletableFuture.failedFuture(failure);

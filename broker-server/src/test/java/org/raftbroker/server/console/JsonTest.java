@@ -19,7 +19,7 @@ final class JsonTest {
         .isInstanceOf(Rejection.class);
   }
 
-  /** Fuzz test (see {@code testing/fuzz}): only a {@link Rejection} may be thrown. */
+  /** Fuzz test (see {@code ./dev fuzz}): only a {@link Rejection} may be thrown. */
   @Tag("fuzz")
   @ValueSource(
       strings =

@@ -15,8 +15,8 @@ import com.datastax.oss.driver.api.core.servererrors.UnauthorizedException;
 import com.datastax.oss.driver.api.core.servererrors.UnavailableException;
 import com.datastax.oss.driver.api.core.servererrors.WriteTimeoutException;
 import java.util.List;
-import java.util.concurrent.CompletionException;
 import javax.net.ssl.SSLException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.storage.ArchiveException;
 
 /** Translates driver exceptions into operator-facing errors. */
@@ -94,10 +94,7 @@ record DriverFailure(CassandraConfig config) {
 
   /** Returns the most informative cause, because nodes may have failed in different ways. */
   private static Throwable mostSpecificCause(Throwable thrown) {
-    Throwable cause =
-        thrown instanceof CompletionException && thrown.getCause() != null
-            ? thrown.getCause()
-            : thrown;
+    Throwable cause = Failures.unwrap(thrown);
     if (!(cause instanceof AllNodesFailedException all)) {
       return cause;
     }

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Password;
+import org.raftbroker.time.DaemonThreads;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -120,9 +121,7 @@ final class CatalogDatabase implements AutoCloseable {
       up = null;
     }
     // Close the pool in the background, because closing blocks until the pool's threads exit.
-    Thread closer = new Thread(pool::close, "catalog-pool-close");
-    closer.setDaemon(true);
-    closer.start();
+    DaemonThreads.start("catalog-pool-close", pool::close);
   }
 
   private HikariDataSource pool() {

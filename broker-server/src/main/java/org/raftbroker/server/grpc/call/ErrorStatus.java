@@ -10,9 +10,9 @@ import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.grpc.Status.Code;
 import io.grpc.protobuf.ProtoUtils;
-import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Failures;
 import org.raftbroker.message.Reason;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,10 +39,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
    * a value nor an exception.
    */
   public static ErrorStatus of(@Nullable Throwable failure) {
-    Throwable cause =
-        failure instanceof CompletionException && failure.getCause() != null
-            ? failure.getCause()
-            : failure;
+    Throwable cause = Failures.unwrap(failure);
     if (cause instanceof BrokerException rejection) {
       return of(rejection, code(rejection.reason()));
     }

@@ -19,6 +19,7 @@ import org.jgroups.View;
 import org.jgroups.util.ExtendedUUID;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.Member;
+import org.raftbroker.message.Failures;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -108,17 +109,9 @@ public final class JGroupsSource implements MemberSource {
           String.format(
               "gossip cannot listen on %s (%s); stop the process that uses the address, or"
                   + " change this member's gossip address or listen.gossip",
-              bind, cause(e)),
+              bind, Failures.rootMessage(e)),
           e);
     }
-  }
-
-  private static String cause(Throwable failure) {
-    Throwable cause = failure;
-    while (cause.getCause() != null) {
-      cause = cause.getCause();
-    }
-    return String.valueOf(cause.getMessage());
   }
 
   /** Visible for tests that inject network faults. */

@@ -111,7 +111,7 @@ final class RequestDecoderTest {
         .map(seed -> Arguments.of(seed.toByteArray()));
   }
 
-  /** Fuzz test (see {@code testing/fuzz}): only a {@link BrokerException} may be thrown. */
+  /** Fuzz test (see {@code ./dev fuzz}): only a {@link BrokerException} may be thrown. */
   @Tag("fuzz")
   @MethodSource("seeds")
   @FuzzTest(maxDuration = "30s")

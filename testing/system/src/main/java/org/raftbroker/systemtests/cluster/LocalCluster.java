@@ -18,7 +18,6 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
-import org.jspecify.annotations.Nullable;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
@@ -40,7 +39,7 @@ public final class LocalCluster implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(50);
 
   private final ClusterSpec spec;
-  private final @Nullable PortBlock ports;
+  private final List<PortBlock> ports; // empty if the addresses are custom
   private final Path directory;
   private final Path logs;
   private final List<NodePlace> firstPlaces;
@@ -50,7 +49,7 @@ public final class LocalCluster implements AutoCloseable {
 
   private LocalCluster(
       ClusterSpec spec,
-      @Nullable PortBlock ports,
+      List<PortBlock> ports,
       List<NodePlace> places,
       Path dir,
       Path logs,
@@ -104,9 +103,7 @@ public final class LocalCluster implements AutoCloseable {
    */
   public static LocalCluster start(
       ClusterSpec spec, Path directory, Path logs, UnaryOperator<NodePlace> elsewhere) {
-    PortBlock ports = PortBlock.reserve();
-    List<NodePlace> places = localPlaces(spec, ports, directory).stream().map(elsewhere).toList();
-    return started(new LocalCluster(spec, ports, places, directory, logs, n -> spec.settings()));
+    return startBuild(ServerProgram.launcher(), spec, directory, logs, elsewhere, n -> "");
   }
 
   /**
@@ -150,7 +147,7 @@ public final class LocalCluster implements AutoCloseable {
       Path logs,
       UnaryOperator<NodePlace> change,
       IntFunction<String> settings) {
-    PortBlock ports = PortBlock.reserve();
+    List<PortBlock> ports = new ArrayList<>();
     LocalCluster cluster =
         new LocalCluster(
             spec,
@@ -163,7 +160,8 @@ public final class LocalCluster implements AutoCloseable {
     return started(cluster);
   }
 
-  private static List<NodePlace> localPlaces(ClusterSpec spec, PortBlock ports, Path directory) {
+  private static List<NodePlace> localPlaces(
+      ClusterSpec spec, List<PortBlock> ports, Path directory) {
     return IntStream.rangeClosed(1, spec.nodes())
         .mapToObj(n -> NodePlace.local(n, ports, directory))
         .toList();
@@ -172,7 +170,8 @@ public final class LocalCluster implements AutoCloseable {
   /** Starts nodes with the given addresses and directories, and waits until all are ready. */
   public static LocalCluster startAt(
       List<NodePlace> places, ClusterSpec spec, Path directory, Path logs) {
-    return started(new LocalCluster(spec, null, places, directory, logs, n -> spec.settings()));
+    return started(
+        new LocalCluster(spec, List.of(), places, directory, logs, n -> spec.settings()));
   }
 
   private static LocalCluster started(LocalCluster cluster) {
@@ -207,7 +206,7 @@ public final class LocalCluster implements AutoCloseable {
    */
   public int add(UnaryOperator<NodePlace> change, String settings) {
     int n = size() + 1;
-    if (ports == null) {
+    if (ports.isEmpty()) {
       throw new IllegalStateException("cannot add nodes to a cluster with custom addresses");
     }
     NodePlace place = change.apply(NodePlace.local(n, ports, directory));
@@ -458,7 +457,7 @@ public final class LocalCluster implements AutoCloseable {
         .max(Comparator.comparingLong(Replica::getTerm))
         .map(Replica::getLeaderId)
         .map(id -> replicas.stream().filter(r -> r.getLeaderId().equals(id)).count())
-        .filter(agreeing -> agreeing == spec.replicas())
+        .filter(agreeing -> agreeing == Math.min(spec.replicas(), size()))
         .isPresent();
   }
 
@@ -472,9 +471,7 @@ public final class LocalCluster implements AutoCloseable {
   public void close() {
     clients.forEach(NodeClient::close);
     processes.forEach(BrokerProcess::kill);
-    if (ports != null) {
-      ports.close();
-    }
+    ports.forEach(PortBlock::close);
     Runtime.getRuntime().removeShutdownHook(endWithThisJvm);
   }
 }

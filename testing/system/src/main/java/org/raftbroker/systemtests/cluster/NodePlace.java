@@ -56,20 +56,30 @@ public record NodePlace(
         dataDirectory.resolveSibling("certs/nodes/" + id));
   }
 
-  /** The offset of the first gossip port. The preceding ports serve seven nodes, three each. */
+  /** The offset of the first gossip port. Before it, each node has three ports. */
   private static final int FIRST_GOSSIP_PORT = 21;
 
-  /** Returns the addresses and directory of node {@code n} on the loopback interface. */
-  static NodePlace local(int n, PortBlock ports, Path directory) {
+  private static final int NODES_PER_BLOCK = FIRST_GOSSIP_PORT / 3;
+
+  /**
+   * Returns the loopback addresses and the directory of node {@code n}, adding port blocks as
+   * needed.
+   */
+  static NodePlace local(int n, List<PortBlock> blocks, Path directory) {
+    while (blocks.size() * NODES_PER_BLOCK < n) {
+      blocks.add(PortBlock.reserve());
+    }
+    PortBlock ports = blocks.get((n - 1) / NODES_PER_BLOCK);
+    int slot = (n - 1) % NODES_PER_BLOCK + 1;
     String loopback = "127.0.0.1";
     return new NodePlace(
         "n" + n,
         loopback,
         loopback,
-        ports.port(3 * n - 2),
-        ports.port(3 * n - 1),
-        ports.port(3 * n),
-        ports.port(FIRST_GOSSIP_PORT + n),
+        ports.port(3 * slot - 2),
+        ports.port(3 * slot - 1),
+        ports.port(3 * slot),
+        ports.port(FIRST_GOSSIP_PORT + slot),
         directory.resolve("n" + n),
         List.of());
   }

@@ -14,13 +14,13 @@ final class Backlog {
   /** A prime step between replayed subjects, because neighbours would share cached blocks. */
   private static final int STRIDE = 389;
 
-  private final ConsumerServers servers;
+  private final Servers servers;
   private final String prefix;
   private final Workload workload;
   private final int messages;
   private int lastSubject;
 
-  Backlog(ConsumerServers servers, String prefix, Workload workload, int messages) {
+  Backlog(Servers servers, String prefix, Workload workload, int messages) {
     this.servers = servers;
     this.prefix = prefix;
     this.workload = workload;

@@ -66,9 +66,7 @@ public enum Benchmark {
     return switch (this) {
       case CALLERS, LATENCY -> !contender.evictsAtOnce();
       case ARCHIVE_SUBJECT, ARCHIVE_SUBJECTS -> contender.evictsAtOnce();
-      case REPLAY_SUBJECT -> contender != Contender.PRODUCTION && contender != Contender.KAFKA;
-      case PEAK_KEYS, REPLAY_WILDCARD, REPLAY_INTERLEAVED, QUEUE_PEAK, QUEUE_LATENCY ->
-          isEmbedded && contender != Contender.KAFKA;
+      case REPLAY_SUBJECT -> contender != Contender.PRODUCTION;
       // With databases, a short, heavy load would only fill the archive backlog.
       default -> isEmbedded;
     };

@@ -15,7 +15,6 @@ public enum Contender {
   NATS("nats", "NATS JetStream", "`sync_interval: always`", "fsynced by a majority"),
   NATS_DEFAULT(
       "nats-default", "NATS JetStream", "default settings", "in the page cache of a majority"),
-  KAFKA("kafka", "Kafka", "default settings", "in the page cache of all replicas in sync"),
   PRODUCTION(
       "production", "RaftBroker", "mTLS, Envoy, Cassandra and PostgreSQL", "fsynced by a majority"),
   TIER("tier", "RaftBroker", "database tier", "fsynced by a majority"),
@@ -61,7 +60,6 @@ public enum Contender {
               ? Optional.of("Envoy")
               : RaftBrokerServers.prepare(launcher());
       case NATS, NATS_DEFAULT -> NatsServers.prepare();
-      case KAFKA -> KafkaServers.prepare();
     };
   }
 
@@ -85,7 +83,6 @@ public enum Contender {
           RaftBrokerServers.of(Deployment.evictingAtOnce(launcher(), directory, prefix));
       case NATS -> new NatsServers(directory, prefix, "sync_interval: always");
       case NATS_DEFAULT -> new NatsServers(directory, prefix, "");
-      case KAFKA -> new KafkaServers(directory, prefix);
     };
   }
 

@@ -30,7 +30,7 @@ import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
 /** NATS with one file-based stream for all subjects, replicated to each server. */
-final class NatsServers implements ConsumerServers {
+final class NatsServers implements Servers {
   private static final String STREAM = "comparison";
   private static final String VERSION = "2.15.3";
   private static final Path DIRECTORY = Programs.path("target/nats-" + VERSION);

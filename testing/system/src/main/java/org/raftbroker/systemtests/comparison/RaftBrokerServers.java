@@ -31,7 +31,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.runner.Deployment;
 
 /** Three RaftBroker nodes, on the Java version and with the AOT cache of the container image. */
-final class RaftBrokerServers implements ConsumerServers {
+final class RaftBrokerServers implements Servers {
   private static final int DEFAULT_SHARDS = 1;
   private static final int SHIPPED_JAVA = 25;
 

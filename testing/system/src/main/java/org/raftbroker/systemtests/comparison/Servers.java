@@ -1,14 +1,19 @@
 package org.raftbroker.systemtests.comparison;
 
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * Three running servers of one system, and the system's Java client. Servers are numbered from 0.
  */
 interface Servers extends AutoCloseable {
   int COUNT = 3;
+
+  /** The limit on unacknowledged jobs of all workers. It is about the default of NATS. */
+  int MAX_UNACKNOWLEDGED = 999;
 
   interface Publishing {
     /**
@@ -40,16 +45,23 @@ interface Servers extends AutoCloseable {
     return caller(server);
   }
 
-  /**
-   * Returns the leader; empty if {@link #pinnedPublisher} cannot choose between leader and
-   * follower.
-   */
-  default OptionalInt leader() throws Exception {
-    return OptionalInt.empty();
-  }
+  /** Returns the leader, if it is known. */
+  OptionalInt leader() throws Exception;
 
   /** Subscribes to new messages, over a connection that no publisher uses. */
   Subscriber subscribe(int server, String subject, Runnable onMessage) throws Exception;
+
+  /** Subscribes to a subject or wildcard from its first message. */
+  Subscriber replay(int server, String subjects, Runnable onMessage) throws Exception;
+
+  /**
+   * Creates a replicated, unordered work queue with one worker per server. Workers acknowledge each
+   * job after the handler has seen its body. Closed with the servers.
+   */
+  void startWorkers(String subjects, Consumer<ByteBuffer> handler) throws Exception;
+
+  /** Waits until the subjects' messages are only in the database tier, if there is one. */
+  default void awaitEvicted(String prefix) {}
 
   @Override
   void close();

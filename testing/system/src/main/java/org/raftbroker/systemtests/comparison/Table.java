@@ -91,7 +91,7 @@ public final class Table {
   private String conditions() {
     Turn last = results.turns().get(results.turns().size() - 1);
     String missing =
-        Stream.of(Contender.NATS, Contender.NATS_DEFAULT, Contender.KAFKA)
+        Stream.of(Contender.NATS, Contender.NATS_DEFAULT)
             .filter(contender -> !results.contenders().contains(contender))
             .map(contender -> contender.system + " with " + contender.settings)
             .collect(Collectors.joining("; "));

@@ -58,7 +58,7 @@ final class Trials {
 
   private Sample runJobs(Workload workload, Duration duration) throws Exception {
     if (queue == null) {
-      queue = new WorkQueue((ConsumerServers) servers);
+      queue = new WorkQueue(servers);
     }
     List<Publishing> producers = publishers(workload).stream().map(queue::through).toList();
     return new Load(servers, workload).run(producers, RAMP_UP, duration);
@@ -74,10 +74,7 @@ final class Trials {
     backlogs++;
     String prefix = Load.SUBJECTS + "backlog-" + backlogs + ".";
     return new Backlog(
-        (ConsumerServers) servers,
-        prefix,
-        workload,
-        Math.multiplyExact(messagesPerSecond, unitSeconds));
+        servers, prefix, workload, Math.multiplyExact(messagesPerSecond, unitSeconds));
   }
 
   /** Returns one publisher per load thread. */

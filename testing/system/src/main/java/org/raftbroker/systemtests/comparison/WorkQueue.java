@@ -13,7 +13,7 @@ final class WorkQueue {
   private final AtomicLong lastNumber = new AtomicLong();
   private final Map<Long, CompletableFuture<Boolean>> pending = new ConcurrentHashMap<>();
 
-  WorkQueue(ConsumerServers servers) throws Exception {
+  WorkQueue(Servers servers) throws Exception {
     servers.startWorkers(PREFIX + ">", this::handle);
   }
 

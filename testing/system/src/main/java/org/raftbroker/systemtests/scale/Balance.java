@@ -11,7 +11,7 @@ import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.Replica.Role;
-import org.raftbroker.systemtests.cluster.GrowingCluster;
+import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
  * The replica and leader counts that the nodes report, in node order.
@@ -25,7 +25,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
   private static final Duration POLL = Duration.ofMillis(250);
 
   /** Waits until all members have their assigned replicas, and the leaders are spread evenly. */
-  public static Balance await(GrowingCluster cluster) {
+  public static Balance await(LocalCluster cluster) {
     return Awaitility.await("all replicas match their placement")
         .atMost(TIMEOUT)
         .pollInterval(POLL)
@@ -34,7 +34,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
   }
 
   /** Returns the current balance, or an empty balance while replicas or leaders are moving. */
-  private static Balance settled(GrowingCluster cluster) {
+  private static Balance settled(LocalCluster cluster) {
     Balance unsettled = new Balance(List.of(), List.of());
     ClusterDescription map = map(cluster);
     if (map.getMembersCount() < cluster.size() || map.getMisplacedCount() > 0) {
@@ -47,14 +47,14 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
     return allThere && allLed && spread(now.leads) <= 1 ? now : unsettled;
   }
 
-  private static ClusterDescription map(GrowingCluster cluster) {
+  private static ClusterDescription map(LocalCluster cluster) {
     return cluster
         .client(1)
         .admin(DEADLINE)
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  private static Balance now(GrowingCluster cluster) {
+  private static Balance now(LocalCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();
 

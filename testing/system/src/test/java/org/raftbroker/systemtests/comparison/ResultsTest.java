@@ -42,8 +42,7 @@ class ResultsTest {
         .contains("| 4,096 in flight | 20/s (10–90) | 40/s | 0.50 |\n")
         .contains("| 1,000/s, p50 | 20.0 ms (10.0–90.0) | 40.0 ms | 2.00 |\n")
         .contains("| rounds | 3 | 1 |  |\n")
-        .contains(
-            "Not measured: NATS JetStream with default settings; Kafka with default settings.");
+        .contains("Not measured: NATS JetStream with default settings.");
   }
 
   @Test

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
-import org.raftbroker.systemtests.cluster.GrowingCluster;
+import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.TestLogs;
 
@@ -28,13 +28,13 @@ class InitialMemberReplacedTest {
 
   @Test
   void initialMemberWithNewDiskRejoinsExistingCluster(@TempDir Path directory) {
-    ClusterSpec spec = new ClusterSpec(3, 1, "membership: {provider: static}\n");
-    try (GrowingCluster cluster =
-        GrowingCluster.bootstrap(
-            spec, 1, directory, TestLogs.directory("InitialMemberReplacedTest"))) {
+    ClusterSpec spec = new ClusterSpec(1, 3, 1, "membership: {provider: static}\n");
+    try (LocalCluster cluster =
+        LocalCluster.start(spec, directory, TestLogs.directory("InitialMemberReplacedTest"))) {
       BrokerProcess initialMember = cluster.node(1);
       assertThat(cluster.client(1).publish("orders", "first")).isEqualTo(1);
-      cluster.grow();
+      cluster.add();
+      cluster.add();
       for (int n : List.of(2, 3)) {
         await()
             .atMost(TIMEOUT)

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
-import org.raftbroker.systemtests.cluster.GrowingCluster;
+import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
@@ -27,17 +27,16 @@ import org.raftbroker.systemtests.support.TestLogs;
 class ScaleTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ClusterSpec SPEC =
-      new ClusterSpec(
-          Integer.getInteger("nodes", 4),
-          Integer.getInteger("shards", 6),
-          "placement: {maxMoves: 4}");
+      new ClusterSpec(3, Integer.getInteger("shards", 6), "placement: {maxMoves: 4}");
 
   @Test
   void growingClusterBalancesReplicasAndLeaders(@TempDir Path directory, TestReporter reporter)
       throws InterruptedException {
-    try (GrowingCluster cluster =
-        GrowingCluster.bootstrap(SPEC, directory, TestLogs.directory("ScaleTest"))) {
-      cluster.grow();
+    try (LocalCluster cluster =
+        LocalCluster.start(SPEC, directory, TestLogs.directory("ScaleTest"))) {
+      while (cluster.size() < Integer.getInteger("nodes", 4)) {
+        cluster.add();
+      }
       Balance balance = Balance.await(cluster);
       assertThat(Balance.spread(balance.replicas())).as("%s", balance).isLessThanOrEqualTo(1);
 

@@ -12,7 +12,6 @@ import org.raftbroker.systemtests.support.Shell;
 class MicrobenchmarksTest {
   @Test
   void compileAndRun() throws Exception {
-    assertThat(Shell.run("testing/jmh/run -f 0 -wi 0 -i 1 -r 10ms"))
-        .contains("EntryBenchmark.apply");
+    assertThat(Shell.run("./dev jmh -f 0 -wi 0 -i 1 -r 10ms")).contains("EntryBenchmark.apply");
   }
 }

@@ -56,7 +56,7 @@ import org.raftbroker.systemtests.support.Envoy;
 /**
  * A tenant and an unauthenticated client attack every RPC and HTTP route of three secured nodes
  * with 768 MiB each, directly and through Envoy. Probes and a second tenant, whose client does not
- * retry, must see no error. {@code testing/hostile} runs the long version.
+ * retry, must see no error. {@code ./dev hostile} runs the long version.
  */
 @Tag("system")
 @Tag("slow")
