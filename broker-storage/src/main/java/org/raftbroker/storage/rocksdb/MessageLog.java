@@ -1,6 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +33,9 @@ record MessageLog(Database db) {
    * order anyway, and are cheapest to read with one scan.
    */
   private static final int MIN_RUN_MESSAGES = 16;
+
+  /** For fewer frames, creating an iterator costs more than it saves. */
+  private static final int MIN_SCANNED_FRAMES = 16;
 
   /** A position consists of a log index, and this many bits for the offset within the entry. */
   private static final int OFFSET_BITS = 16;
@@ -134,7 +138,9 @@ record MessageLog(Database db) {
         }
       }
     }
-    var frames = frames(keys).iterator();
+    List<byte @Nullable []> all = scan(keys);
+    all.addAll(frames(keys.subList(all.size(), keys.size())));
+    var frames = all.iterator();
     Map<JournalPage.Range, List<StoredMessage>> found = new HashMap<>();
     for (JournalPage.Range range : retained) {
       List<StoredMessage> messages = new ArrayList<>();
@@ -156,6 +162,36 @@ record MessageLog(Database db) {
     return db.hasFrames()
         && range.count() < MIN_RUN_MESSAGES
         && range.bytes() >= range.count() * MIN_FRAME_BYTES;
+  }
+
+  /**
+   * Returns the frames of a prefix of the ascending keys, with null for a missing frame. A scan is
+   * several times cheaper per frame than a lookup, so it continues until it has skipped more bytes
+   * than it has found.
+   */
+  private List<byte @Nullable []> scan(List<byte[]> keys) {
+    List<byte @Nullable []> frames = new ArrayList<>(keys.size());
+    if (keys.size() < MIN_SCANNED_FRAMES) {
+      return frames;
+    }
+    byte[] last = keys.get(keys.size() - 1);
+    long[] spareBytes = {0};
+    db.scan(
+        db.frames(),
+        keys.get(0),
+        Arrays.copyOf(last, last.length + 1),
+        row -> {
+          while (Arrays.compareUnsigned(keys.get(frames.size()), row.key()) < 0) {
+            frames.add(null);
+          }
+          boolean isWanted = Arrays.equals(keys.get(frames.size()), row.key());
+          if (isWanted) {
+            frames.add(row.value());
+          }
+          spareBytes[0] += isWanted ? row.value().length : -row.value().length;
+          return spareBytes[0] >= 0 && frames.size() < keys.size();
+        });
+    return frames;
   }
 
   private List<byte @Nullable []> frames(List<byte[]> keys) {

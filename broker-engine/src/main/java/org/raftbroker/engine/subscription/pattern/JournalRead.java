@@ -12,7 +12,8 @@ import org.raftbroker.storage.MessageRange;
 
 /** Reads one page of messages that match a pattern, in journal order. */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
-  static final int MAX_RANGES = 256;
+  /** Two batches of a stream. A transport rarely accepts more, and the rest would be read again. */
+  static final int MAX_RANGES = 200;
 
   /** Returns the size of the page's messages without reading them. */
   long bytes() {
@@ -40,7 +41,7 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
               ? bySubject(range, left)
               : CompletableFuture.completedFuture(new MessageRange(messages, range.toId()));
       reads.add(read);
-      left -= Math.max(range.bytes(), bytesSoFar(read));
+      left -= messages == null ? Math.max(range.bytes(), bytesSoFar(read)) : range.bytes();
     }
     return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
         .thenApply(done -> response(reads));
