@@ -39,7 +39,12 @@ public interface MessageReader extends SubjectReader {
   }
 
   /** Like {@link #read}, including unreadable messages that still exist. */
-  List<StoredMessage> stored(Subject subject, long fromId, int maxBytes);
+  default List<StoredMessage> stored(Subject subject, long fromId, int maxBytes) {
+    return stored(subject, fromId, Long.MAX_VALUE, maxBytes);
+  }
+
+  /** Like {@link #stored(Subject, long, int)}, but ends at {@code toId}, inclusive. */
+  List<StoredMessage> stored(Subject subject, long fromId, long toId, int maxBytes);
 
   /** Returns the first ID that was published at or after {@code timeMillis}; head + 1 if none. */
   long firstIdAtOrAfter(Subject subject, long timeMillis);

@@ -25,7 +25,6 @@ import org.raftbroker.storage.SubjectState;
 final class LocalBatch {
   private static final int MAX_SUBJECTS = 64;
   private static final int MAX_BYTES = 2 << 20;
-  private static final int FIRST_READ_BYTES = 1 << 10;
 
   private final MessageReader reader;
   private final List<Run> runs = new ArrayList<>();
@@ -56,21 +55,11 @@ final class LocalBatch {
    * @return the last ID that was added; less than {@code toId} only if the batch is full
    */
   long add(Subject subject, long fromId, long toId) {
-    List<StoredMessage> messages = new ArrayList<>();
-    long nextId = fromId;
-    // Store reads have no upper ID bound, so pages start small and grow as more messages are read.
-    for (int pageBytes = FIRST_READ_BYTES;
-        nextId <= toId && bytes < MAX_BYTES;
-        pageBytes = Math.min(2 * pageBytes, MAX_BYTES)) {
-      List<StoredMessage> page =
-          reader.stored(subject, nextId, Math.min(pageBytes, MAX_BYTES - bytes)).stream()
-              .takeWhile(message -> message.id() <= toId)
-              .toList();
-      messages.addAll(page);
-      bytes += size(page);
-      nextId = (page.isEmpty() ? toId : page.get(page.size() - 1).id()) + 1;
-    }
-    long lastId = nextId - 1;
+    List<StoredMessage> messages =
+        reader.stored(subject, fromId, toId, Math.max(1, MAX_BYTES - bytes));
+    bytes += size(messages);
+    long lastId =
+        bytes < MAX_BYTES || messages.isEmpty() ? toId : messages.get(messages.size() - 1).id();
     runs.add(new Run(subject, fromId, lastId, messages));
     return lastId;
   }

@@ -78,9 +78,6 @@ final class ShardArchiver {
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /** Maximum size of one store read, which is held in memory in addition to the current batch. */
-  private static final long MAX_READ_BYTES = 1024 * 1024;
-
   /** The page size when searching the backlog for its next message. */
   private static final int SEARCH_RUNS = 256;
 
@@ -408,24 +405,12 @@ final class ShardArchiver {
    * them in the meantime.
    */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
-    long nextId = run.fromId();
-    long bytesLeft = run.bytes();
-    while (nextId <= run.toId()) {
-      int maxBytes = (int) Math.min(bytesLeft, MAX_READ_BYTES);
-      List<StoredMessage> page =
-          reader.stored(run.subject(), nextId, maxBytes).stream()
-              .takeWhile(message -> message.id() <= run.toId())
-              .toList();
-      if (page.isEmpty()) {
-        break;
-      }
-      messages.addAll(page);
-      bytesLeft -= LocalBatch.size(page);
-      nextId = page.get(page.size() - 1).id() + 1;
-    }
+    List<StoredMessage> found =
+        reader.stored(run.subject(), run.fromId(), run.toId(), Integer.MAX_VALUE);
+    messages.addAll(found);
     // Tolerate missing messages at feature level 3 and above, where messages can expire or be
     // purged while still in the backlog.
-    if (bytesLeft == 0 || isTiered()) {
+    if (LocalBatch.size(found) == run.bytes() || isTiered()) {
       return true;
     }
     if (reader.evictedId(run.subject()) >= run.fromId()) {

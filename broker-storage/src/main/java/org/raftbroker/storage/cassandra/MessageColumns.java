@@ -3,9 +3,11 @@ package org.raftbroker.storage.cassandra;
 import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.BoundStatementBuilder;
 import com.datastax.oss.driver.api.core.cql.Row;
+import com.datastax.oss.driver.api.core.type.reflect.GenericType;
 import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Objects;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -19,6 +21,10 @@ final class MessageColumns {
   static final String NAMES =
       "body, published_at, headers, expires_at, deliver_at, previous_id, checksum";
 
+  /** Resolved once, because the driver would do it by reflection for each row. */
+  private static final GenericType<Map<String, String>> HEADERS =
+      GenericType.mapOf(String.class, String.class);
+
   private MessageColumns() {}
 
   /** Leaves unused columns unset, because binding null would create a tombstone. */
@@ -26,7 +32,7 @@ final class MessageColumns {
     BoundStatementBuilder row =
         new BoundStatementBuilder(insert)
             .setInstant("published_at", Instant.ofEpochMilli(MessageFrame.publishedAtMillis(frame)))
-            .setMap("headers", MessageFrame.headers(frame), String.class, String.class)
+            .set("headers", MessageFrame.headers(frame), HEADERS)
             .setLong("previous_id", MessageFrame.previousId(frame))
             .setInt("checksum", MessageFrame.checksum(frame));
     row = withTime(row, "expires_at", MessageFrame.expiresAtMillis(frame));
@@ -58,7 +64,7 @@ final class MessageColumns {
             subject,
             UnsafeByteOperations.unsafeWrap(body),
             0,
-            Objects.requireNonNull(row.getMap("headers", String.class, String.class)),
+            Objects.requireNonNull(row.get("headers", HEADERS)),
             null,
             NewMessage.ANY_HEAD,
             deliverAt == 0 ? 0 : deliverAt - publishedAt);

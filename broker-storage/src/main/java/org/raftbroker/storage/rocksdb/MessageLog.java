@@ -9,6 +9,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.LegacyFormat;
@@ -27,6 +28,11 @@ import org.rocksdb.WriteBatch;
 record MessageLog(Database db) {
   /** Smaller frames stay inline, because a second row would cost more than rewriting them. */
   private static final int MIN_FRAME_BYTES = 256;
+
+  /**
+   * The limit with an archive, where each frame is also read twice by subject and then reclaimed.
+   */
+  private static final int MIN_ARCHIVED_FRAME_BYTES = 1024;
 
   /**
    * An entry with this many messages of a single subject stays inline. Such rows arrive in key
@@ -48,12 +54,16 @@ record MessageLog(Database db) {
     boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
     if (!LegacyFormat.INLINE_FRAMES.appliesAt(changes.level())
         && !isRun
-        && value.length >= MIN_FRAME_BYTES
+        && value.length >= minFrameBytes(changes.archive())
         && position != FramePointer.INLINE) {
       batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
       value = FramePointer.to(position, value).value();
     }
     batch.put(db.messages, Rows.messageKey(number, message.id()), value);
+  }
+
+  private static int minFrameBytes(ArchiveState archive) {
+    return archive.open() ? MIN_ARCHIVED_FRAME_BYTES : MIN_FRAME_BYTES;
   }
 
   private static long position(long logIndex, long offset) {
@@ -123,12 +133,13 @@ record MessageLog(Database db) {
    */
   Map<JournalPage.Range, List<StoredMessage>> messages(
       List<JournalPage.Range> ranges,
-      long logMillis,
+      Rows.Position applied,
       Function<Subject, @Nullable SubjectState> states) {
     List<JournalPage.Range> retained = new ArrayList<>();
     List<byte[]> keys = new ArrayList<>();
     for (JournalPage.Range range : ranges) {
-      SubjectState state = isLikelyInLog(range) ? states.apply(range.subject()) : null;
+      SubjectState state =
+          isLikelyInLog(range, applied.archive()) ? states.apply(range.subject()) : null;
       if (state != null
           && range.fromId() >= state.firstId()
           && range.fromId() > state.evictedId()) {
@@ -150,7 +161,7 @@ record MessageLog(Database db) {
           messages.add(StoredMessage.ofFrame(range.subject(), frame));
         }
       }
-      messages.removeIf(message -> message.isExpiredAt(logMillis));
+      messages.removeIf(message -> message.isExpiredAt(applied.timeMillis()));
       if (messages.size() == range.count()) {
         found.put(range, messages);
       }
@@ -158,10 +169,10 @@ record MessageLog(Database db) {
     return found;
   }
 
-  private boolean isLikelyInLog(JournalPage.Range range) {
+  private boolean isLikelyInLog(JournalPage.Range range, ArchiveState archive) {
     return db.hasFrames()
         && range.count() < MIN_RUN_MESSAGES
-        && range.bytes() >= range.count() * MIN_FRAME_BYTES;
+        && range.bytes() >= range.count() * minFrameBytes(archive);
   }
 
   /**

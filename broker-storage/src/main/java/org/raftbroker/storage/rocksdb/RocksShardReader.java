@@ -42,6 +42,12 @@ abstract class RocksShardReader implements ShardReader {
    */
   private static final int MAX_POINT_READS = 64;
 
+  /**
+   * The limit for an ID range. It is lower, because the archiver reads adjacent subjects, whose
+   * iterators share blocks.
+   */
+  private static final int MAX_POINT_RANGE = 8;
+
   /** The size of each disk read during a long replay. Cloud disks limit the reads per second. */
   private static final int READ_AHEAD_BYTES = 256 << 10;
 
@@ -326,32 +332,36 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public List<StoredMessage> stored(Subject subject, long fromId, int maxBytes) {
+  public List<StoredMessage> stored(Subject subject, long fromId, long toId, int maxBytes) {
     return read(
         subject,
         store -> {
           SubjectState state = store.subjectRows.lagging(subject);
-          if (state == null || maxBytes <= 0) {
+          if (state == null || maxBytes <= 0 || toId < fromId) {
             return List.of();
           }
           List<StoredMessage> messages;
           do {
-            messages = store.log.messages(subject, messageRows(store.db, state, fromId, maxBytes));
+            messages =
+                store.log.messages(subject, messageRows(store.db, state, fromId, toId, maxBytes));
           } while (messages == null);
           return messages;
         });
   }
 
-  private static List<Row> messageRows(Database db, SubjectState state, long fromId, int maxBytes) {
+  private static List<Row> messageRows(
+      Database db, SubjectState state, long fromId, long toId, int maxBytes) {
     List<Row> found = new ArrayList<>();
     long[] bytes = {0};
     Predicate<Row> collect =
         row -> {
           found.add(row);
           bytes[0] += FramePointer.frameBytes(row.value());
-          return bytes[0] < maxBytes;
+          return bytes[0] < maxBytes && Rows.number(row.key(), 1) < toId;
         };
-    while (found.size() < MAX_POINT_READS) {
+    boolean hasEnd = toId < Long.MAX_VALUE;
+    int pointReads = hasEnd && toId - fromId >= MAX_POINT_RANGE ? 0 : MAX_POINT_READS;
+    while (found.size() < pointReads) {
       byte[] key = Rows.messageKey(state.number(), fromId + found.size());
       byte[] value = db.get(db.messages, key);
       if (value == null) {
@@ -360,7 +370,7 @@ abstract class RocksShardReader implements ShardReader {
       if (!collect.test(new Row(key, value))) {
         return found;
       }
-      if (maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
+      if (!hasEnd && maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
         break; // too many messages for point reads
       }
     }
@@ -370,7 +380,9 @@ abstract class RocksShardReader implements ShardReader {
             && state.head().messageId() - fromId > LONG_REPLAY_BYTES / found.get(0).value().length;
     db.scanMessages(
         Rows.messageKey(state.number(), fromId + found.size()),
-        Rows.after(Rows.MESSAGE, state.number()),
+        hasEnd
+            ? Rows.messageKey(state.number(), toId + 1)
+            : Rows.after(Rows.MESSAGE, state.number()),
         isLongReplay ? READ_AHEAD_BYTES : 0,
         collect);
     return found;
@@ -630,7 +642,7 @@ abstract class RocksShardReader implements ShardReader {
         store ->
             store.log.messages(
                 ranges,
-                store.position.timeMillis(),
+                store.position,
                 subject ->
                     store.split.range().contains(subject)
                         ? store.subjectRows.lagging(subject)

@@ -11,11 +11,13 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntPredicate;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -233,6 +235,51 @@ final class MessageLogTest {
                     .singleElement()
                     .usingRecursiveComparison()
                     .isEqualTo(store.reader().message(range.subject(), range.fromId())));
+  }
+
+  @Test
+  void prefetchReturnsTheSelectedMessagesAtAnyDensity() {
+    publish(1, i -> true);
+    store.db.deleteFrames(
+        Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
+    List<JournalPage.Range> all =
+        Objects.requireNonNull(store.reader().journal(JournalPosition.at(0), subject -> true, 1000))
+            .ranges();
+
+    for (double density : List.of(1.0, 0.8, 0.5, 0.1)) {
+      var selected = all.stream().filter(range -> random.nextDouble() < density).toList();
+
+      assertThat(store.reader().prefetch(selected))
+          .containsOnlyKeys(selected.stream().filter(range -> range.fromId() != 5).toList())
+          .allSatisfy(
+              (range, messages) ->
+                  assertThat(messages.get(0).frame())
+                      .isEqualTo(
+                          store
+                              .reader()
+                              .stored(range.subject(), range.fromId(), 1)
+                              .get(0)
+                              .frame()));
+    }
+  }
+
+  @Test
+  void readsAnIdRangeWithGapsUpToItsEnd() {
+    publish(1, i -> i / SUBJECTS % 3 != 2);
+    expire();
+
+    for (long toId = 0; toId <= 20; toId++) {
+      assertThat(store.reader().stored(new Subject("s0"), 1, toId, MIB))
+          .map(StoredMessage::id)
+          .isEqualTo(LongStream.rangeClosed(1, toId).filter(id -> id % 3 != 0).boxed().toList());
+    }
+  }
+
+  @Test
+  void keepsLargerFramesInlineWithAnArchive() {
+    entry(store, 1).openArchive().append(ORDERS, body(512)).append(ORDERS, body(1024)).write();
+
+    assertThat(frames()).isOne();
   }
 
   /** Writes files of 1,000 messages of 1 KiB. The next {@link #expire} removes the unkept ones. */

@@ -23,7 +23,8 @@ final class Payloads {
     if (count % 4 == 0) {
       return ByteString.copyFrom(name); // the store keeps small bodies inline
     }
-    int size = Math.max(minBytes, name.length);
+    // With an archive, only bodies from 1 KiB go to the message log.
+    int size = Math.max(minBytes, count % 8 == 1 ? 1024 : name.length);
     if (random.nextBoolean()) {
       size += random.nextInt(minBytes + 1);
     }
