@@ -116,6 +116,7 @@ public final class TestShard
   public volatile boolean isNearlyFull;
   public volatile boolean isServing;
   public volatile boolean knowsLeader;
+  public volatile int initialLevel = FeatureLevel.FIRST;
 
   /** Whether the log rejects new entries, as it does during a leadership transfer. */
   public volatile boolean rejectsEntries;
@@ -190,6 +191,11 @@ public final class TestShard
               @Override
               public @Nullable BrokerException rejection(int level) {
                 return levelRejections.get(level);
+              }
+
+              @Override
+              public int initialLevel() {
+                return initialLevel;
               }
             });
     ShardReader reader =
