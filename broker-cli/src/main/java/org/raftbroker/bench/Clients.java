@@ -51,7 +51,7 @@ final class Clients implements AutoCloseable {
 
   /** Returns the gRPC status code to record for a failed call. */
   static Status.Code code(@Nullable Throwable failure) {
-    Throwable cause = Failures.unwrap(failure);
+    Throwable cause = failure == null ? null : Failures.unwrap(failure);
     return cause instanceof BrokerClientException rejection
         ? rejection.code()
         : Status.Code.UNKNOWN;

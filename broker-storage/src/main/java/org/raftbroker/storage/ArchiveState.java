@@ -1,6 +1,5 @@
 package org.raftbroker.storage;
 
-
 /**
  * A shard's archiving progress. Without an archive it stays {@link #NONE}.
  *

@@ -68,7 +68,7 @@ public record LeaderRouter(
     // leader discovery.
     return wanted.status().servesLocally() || wanted.status().leaderId() != null
         ? wanted.status().leaderId()
-        : wanted.status().leaderId();
+        : wanted.status().replica().leaderId();
   }
 
   /** Records that a member may no longer be a shard's leader. */

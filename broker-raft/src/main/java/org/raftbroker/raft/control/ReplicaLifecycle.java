@@ -56,7 +56,7 @@ final class ReplicaLifecycle {
   }
 
   Status status() {
-    return status.get();
+    return Objects.requireNonNull(status.get());
   }
 
   /** Resumes the rebuild that the marker records. Returns false if there is no marker. */

@@ -74,7 +74,9 @@ class LogSenderTest {
       Files.move(unreadable, aside);
       cluster.start("n3");
       ReplicatedShard follower = cluster.node("n3").shard(0);
-      await().atMost(ThreeReplicas.TIMEOUT).until(() -> "n1".equals(follower.status().leaderId()));
+      await()
+          .atMost(ThreeReplicas.TIMEOUT)
+          .until(() -> "n1".equals(follower.status().replica().leaderId()));
       // Wait long enough for the leader to retry reading the file several times.
       await()
           .during(Duration.ofMillis(500))

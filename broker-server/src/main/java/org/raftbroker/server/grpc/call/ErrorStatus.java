@@ -39,7 +39,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
    * a value nor an exception.
    */
   public static ErrorStatus of(@Nullable Throwable failure) {
-    Throwable cause = Failures.unwrap(failure);
+    Throwable cause = failure == null ? null : Failures.unwrap(failure);
     if (cause instanceof BrokerException rejection) {
       return of(rejection, code(rejection.reason()));
     }
