@@ -207,7 +207,7 @@ final class Readiness {
 
   private @Nullable String problem(ReplicatedShard shard) {
     String impairment =
-        shard.status().impairment(); // check before status(), which may block on the disk
+        shard.status().impairment(); // check before replica(), which may block on the disk
     if (impairment != null) {
       return impairment;
     }

@@ -10,6 +10,7 @@ import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the
@@ -43,18 +44,21 @@ final class LogCompaction {
 
   private final RatisReplica replica;
   private final Disk disk;
+  private final Scheduler timer;
 
   // Accessed only by limitLog().
   private @Nullable ShardStateMachine snapshotted;
   private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
 
-  private long checkedNanos = System.nanoTime();
+  private long checkedNanos;
 
   private volatile boolean holdsGarbage;
 
   LogCompaction(RatisReplica replica, Disk disk) {
     this.replica = replica;
     this.disk = disk;
+    this.timer = replica.host.timer();
+    this.checkedNanos = timer.nanoTime();
   }
 
   /**
@@ -111,8 +115,8 @@ final class LogCompaction {
   }
 
   private boolean isSnapshotDue(ShardStateMachine machine, RaftConfig config) throws IOException {
-    if (disk.isLow() || System.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
-      checkedNanos = System.nanoTime();
+    if (disk.isLow() || timer.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
+      checkedNanos = timer.nanoTime();
       long tolerated =
           disk.isLow()
               ? MIN_BYTES_IF_LOW
@@ -157,7 +161,7 @@ final class LogCompaction {
     if (heldGarbage) {
       holdsGarbage = false;
     }
-    checkedNanos = System.nanoTime();
+    checkedNanos = timer.nanoTime();
     snapshotted = machine;
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
