@@ -2,10 +2,10 @@ package org.raftbroker.storage;
 
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 
 /**
  * Reads a replica's journal, which lists the recently published IDs in log order. See {@code
@@ -16,12 +16,13 @@ public interface JournalReader {
   JournalPosition journalEnd();
 
   /**
-   * Returns the next part of the journal, in whole entries.
+   * Returns the next ID ranges, at most {@code maxRanges}, whose subjects match the pattern and the
+   * hash range. A page may be empty without being the last.
    *
-   * @param maxRuns stop after the entry that brings the number of matching ID ranges to this limit
    * @return null if the journal no longer reaches back to {@code from}
    */
-  @Nullable JournalPage journal(JournalPosition from, Predicate<Subject> wanted, int maxRuns);
+  @Nullable JournalPage journal(
+      JournalPosition from, SubjectPattern pattern, HashRange hashes, int maxRanges);
 
   /**
    * Reads journal ranges in a single lookup, which is much cheaper than reading each by subject.

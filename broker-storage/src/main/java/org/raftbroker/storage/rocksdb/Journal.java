@@ -1,17 +1,21 @@
 package org.raftbroker.storage.rocksdb;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -98,32 +102,21 @@ final class Journal {
 
   /** Implements {@link JournalReader#journal}, up to {@code end}. */
   @Nullable JournalPage read(
-      JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
-    List<JournalPage.Range> runs = new ArrayList<>();
-    JournalPosition[] next = {end.atLeast(from)};
-    int[] bytes = {0};
+      JournalPosition from,
+      JournalPosition end,
+      SubjectPattern pattern,
+      HashRange hashes,
+      int maxRanges) {
+    Scan scan = new Scan(from, pattern, hashes, maxRanges);
     if (from.compareTo(end) < 0) {
-      db.scan(
-          db.rows,
-          key(from),
-          key(end),
-          row -> {
-            JournalPosition entry =
-                new JournalPosition(Rows.number(row.key(), 0), Rows.number(row.key(), 1), 0);
-            if (runs.size() >= maxRuns || bytes[0] >= MAX_READ_BYTES) {
-              next[0] = entry;
-              return false;
-            }
-            bytes[0] += KEY_BYTES + row.value().length;
-            decode(entry, row.value(), from, wanted, runs);
-            return true;
-          });
+      db.scan(db.rows, key(from), key(end), scan::add);
     }
+    JournalPosition next = (scan.unread == null ? end : scan.unread).atLeast(from);
     // Check the horizon after the scan, because the scanned rows may have been dropped
     // concurrently.
     return from.compareTo(horizon) < 0
         ? null
-        : new JournalPage(runs, next[0], next[0].compareTo(end) >= 0);
+        : new JournalPage(scan.ranges, next, next.compareTo(end) >= 0);
   }
 
   private static byte[] key(JournalPosition position) {
@@ -158,34 +151,74 @@ final class Journal {
     return row.toByteArray();
   }
 
-  private static void decode(
-      JournalPosition entry,
-      byte[] row,
-      JournalPosition from,
-      Predicate<Subject> wanted,
-      List<JournalPage.Range> runs) {
-    int passed = entry.compareTo(from) < 0 ? from.offset() : 0;
-    CodedInputStream in = CodedInputStream.newInstance(row);
-    try {
-      for (int offset = 0; !in.isAtEnd(); ) {
-        Subject subject = Subject.accepted(in.readString());
+  /** Collects the ID ranges of one page. */
+  private static final class Scan {
+    private final JournalPosition from;
+    private final SubjectPattern pattern;
+    private final byte[] prefix;
+    private final HashRange hashes;
+    private final int maxRanges;
+    private final List<JournalPage.Range> ranges = new ArrayList<>();
+    private int scannedBytes;
+    // The position at which a limit ended the scan.
+    private @Nullable JournalPosition unread;
+
+    Scan(JournalPosition from, SubjectPattern pattern, HashRange hashes, int maxRanges) {
+      this.from = from;
+      this.pattern = pattern;
+      this.prefix = pattern.prefix().getBytes(UTF_8);
+      this.hashes = hashes;
+      this.maxRanges = maxRanges;
+    }
+
+    /** Adds the matching ranges of a row, and returns whether to continue. */
+    boolean add(Database.Row row) {
+      JournalPosition entry =
+          new JournalPosition(Rows.number(row.key(), 0), Rows.number(row.key(), 1), 0);
+      try {
+        unread = scannedBytes < MAX_READ_BYTES ? decode(entry, row.value()) : entry;
+      } catch (IOException e) {
+        throw new IllegalStateException("cannot decode a journal row", e);
+      }
+      scannedBytes += KEY_BYTES + row.value().length;
+      return unread == null;
+    }
+
+    /** Returns the position at which the page became full, or null if the whole row was read. */
+    private @Nullable JournalPosition decode(JournalPosition entry, byte[] row) throws IOException {
+      int passed = entry.compareTo(from) < 0 ? from.offset() : 0;
+      CodedInputStream in = CodedInputStream.newInstance(row);
+      int offset = 0;
+      while (!in.isAtEnd() && ranges.size() < maxRanges) {
+        int nameBytes = in.readRawVarint32();
+        int nameAt = in.getTotalBytesRead();
+        in.skipRawBytes(nameBytes);
         long fromId = in.readInt64();
         int count = in.readInt32();
         int bytes = in.readInt32();
         int skipped = Math.max(0, passed - offset);
-        if (skipped < count && wanted.test(subject)) {
-          runs.add(
+        Subject subject = skipped < count ? match(row, nameAt, nameBytes) : null;
+        if (subject != null) {
+          JournalPosition position = entry.plus((long) offset + skipped);
+          ranges.add(
               new JournalPage.Range(
-                  subject,
-                  fromId + skipped,
-                  fromId + count - 1,
-                  bytes,
-                  entry.plus((long) offset + skipped)));
+                  subject, fromId + skipped, fromId + count - 1, bytes, position));
         }
         offset += count;
       }
-    } catch (IOException e) {
-      throw new IllegalStateException("cannot decode a journal row", e);
+      return in.isAtEnd() ? null : entry.plus(offset);
+    }
+
+    /**
+     * Compares the prefix before it decodes the name, because most subjects belong to other
+     * readers.
+     */
+    private @Nullable Subject match(byte[] row, int at, int length) {
+      if (!Arrays.equals(row, at, at + Math.min(length, prefix.length), prefix, 0, prefix.length)) {
+        return null;
+      }
+      Subject subject = Subject.accepted(new String(row, at, length, UTF_8));
+      return pattern.matches(subject) && hashes.contains(subject) ? subject : null;
     }
   }
 }

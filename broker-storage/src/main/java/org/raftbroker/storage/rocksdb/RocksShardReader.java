@@ -14,8 +14,10 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Timers;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.retention.Retention;
@@ -632,8 +634,9 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public @Nullable JournalPage journal(
-      JournalPosition from, Predicate<Subject> wanted, int maxRuns) {
-    return read(store -> store.journal.read(from, store.reader().journalEnd(), wanted, maxRuns));
+      JournalPosition from, SubjectPattern pattern, HashRange hashes, int maxRanges) {
+    return read(
+        store -> store.journal.read(from, store.reader().journalEnd(), pattern, hashes, maxRanges));
   }
 
   @Override

@@ -17,8 +17,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
@@ -225,7 +227,7 @@ final class MessageLogTest {
     expire();
     JournalPage page =
         Objects.requireNonNull(
-            store.reader().journal(JournalPosition.at(0), subject -> true, 1000));
+            store.reader().journal(JournalPosition.at(0), SubjectPattern.ALL, HashRange.ALL, 1000));
 
     assertThat(store.reader().prefetch(page.ranges()))
         .hasSize(100)
@@ -243,7 +245,10 @@ final class MessageLogTest {
     store.db.deleteFrames(
         Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
     List<JournalPage.Range> all =
-        Objects.requireNonNull(store.reader().journal(JournalPosition.at(0), subject -> true, 1000))
+        Objects.requireNonNull(
+                store
+                    .reader()
+                    .journal(JournalPosition.at(0), SubjectPattern.ALL, HashRange.ALL, 1000))
             .ranges();
 
     for (double density : List.of(1.0, 0.8, 0.5, 0.1)) {

@@ -33,7 +33,7 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
     var prefetched = shard.reader().prefetch(firstRanges());
     int left = PatternReader.MAX_BYTES;
-    for (int i = 0; i < Math.min(MAX_RANGES, page.ranges().size()) && left > 0; i++) {
+    for (int i = 0; i < page.ranges().size() && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
       List<StoredMessage> messages = prefetched.get(range);
       CompletableFuture<MessageRange> read =
@@ -51,7 +51,6 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
   private List<JournalPage.Range> firstRanges() {
     long[] bytes = {0};
     return page.ranges().stream()
-        .limit(MAX_RANGES)
         .takeWhile(range -> (bytes[0] += range.bytes()) <= PatternReader.MAX_BYTES)
         .toList();
   }

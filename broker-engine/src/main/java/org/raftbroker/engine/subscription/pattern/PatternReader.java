@@ -217,13 +217,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
     boolean waits = false;
     try {
-      JournalPage page =
-          shard
-              .reader()
-              .journal(
-                  from,
-                  subject -> pattern.matches(subject) && range.contains(subject),
-                  JournalRead.MAX_RANGES);
+      JournalPage page = shard.reader().journal(from, pattern, range, JournalRead.MAX_RANGES);
       if (page == null) {
         return completedFuture(
             MatchResponse.newBuilder()

@@ -43,7 +43,8 @@ final class ScanRead {
     // Check whether the journal covers the whole current millisecond. It may not if it was just
     // created, or if a faulty clock has frozen the log time.
     boolean hasNow =
-        reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
+        reader.journal(JournalPosition.at(end.timeMillis()), SubjectPattern.ALL, HashRange.ALL, 0)
+            != null;
     return (hasNow
             ? scan.setUntilMillis(end.timeMillis())
             : scan.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex()))

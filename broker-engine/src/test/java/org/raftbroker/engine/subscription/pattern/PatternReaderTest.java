@@ -19,6 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -165,7 +166,11 @@ final class PatternReaderTest {
         leader
             .shard
             .reader()
-            .journal(JournalPosition.at(0), subject::equals, JournalRead.MAX_RANGES);
+            .journal(
+                JournalPosition.at(0),
+                SubjectPattern.only(subject),
+                HashRange.ALL,
+                JournalRead.MAX_RANGES);
     var thread = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long bytesBefore = thread.getCurrentThreadAllocatedBytes();
 
@@ -176,6 +181,26 @@ final class PatternReaderTest {
     assertThat(response.getMessagesList())
         .map(PatternReaderTest::name)
         .containsExactly("orders.a#101");
+  }
+
+  @Test
+  void journalPagesMayEndWithinAnEntry() {
+    leader.publish(Stream.of("é.a", "é.a", "é", "e.b", "é.b", "é.b.c", "é.c", "é.a", "x"));
+    List<String> ranges = new ArrayList<>();
+
+    JournalPage page = new JournalPage(List.of(), JournalPosition.at(0), false);
+    while (!page.isLast()) {
+      page =
+          Objects.requireNonNull(
+              leader
+                  .shard
+                  .reader()
+                  .journal(page.next(), SubjectPattern.accepted("é.*"), HashRange.ALL, 1));
+      assertThat(page.ranges()).hasSizeLessThan(2);
+      page.ranges().forEach(range -> ranges.add(range.subject().name() + "#" + range.toId()));
+    }
+
+    assertThat(ranges).containsExactly("é.a#2", "é.b#1", "é.c#1", "é.a#3");
   }
 
   @Test
