@@ -42,6 +42,11 @@ public record ArchiveState(
     return backlogIds >= MAX_BACKLOG_IDS;
   }
 
+  /** Returns the {@linkplain LegacyFormat#idFloor ID floor} that release 1.1 set, or 0. */
+  public long idFloor() {
+    return LegacyFormat.idFloor(incarnation);
+  }
+
   public ArchiveState with(BacklogRange added) {
     return plus(added.messages(), added.ids(), added.bytes());
   }

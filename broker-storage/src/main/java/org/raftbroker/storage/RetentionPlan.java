@@ -39,7 +39,7 @@ public record RetentionPlan(long upToId, boolean forgets) {
     boolean isLow =
         !archive.open()
             || state.highestUsedId(known.subject(), retention)
-                <= Math.max(LegacyFormat.idFloor(archive.incarnation()), retention.restoreFloor())
+                <= Math.max(archive.idFloor(), retention.restoreFloor())
                     + ArchiveState.MAX_BACKLOG_IDS / 2;
     if (isEmpty
         && isLow

@@ -18,7 +18,6 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Changes.ReservedRange;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
@@ -96,9 +95,7 @@ final class EntryEdits {
   private SubjectState newSubject(Subject subject, long number) {
     SubjectState state =
         SubjectState.first(number, nowMillis)
-            .above(
-                Math.max(
-                    LegacyFormat.idFloor(backlog.state().incarnation()), retention.floor(subject)));
+            .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
     return isTiered ? state.tiered(false, view.level()) : state;
   }
 

@@ -7,7 +7,6 @@ import java.util.stream.Collectors;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.KnownSubject;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
@@ -79,9 +78,7 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
     Retention retention = view.retention();
     long usedIds =
         state.highestUsedId(known.subject(), retention)
-            - Math.max(
-                retention.floor(known.subject()),
-                LegacyFormat.idFloor(view.archive().incarnation()));
+            - Math.max(retention.floor(known.subject()), view.archive().idFloor());
     for (Recovery earlier : retention.recoveries()) {
       usedIds -= earlier.skippedIdsOf(known.subject()) - earlier.skippedIds();
     }

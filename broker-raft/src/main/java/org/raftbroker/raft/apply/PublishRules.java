@@ -18,7 +18,6 @@ import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.storage.Changes.NewKey;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KeyState;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
@@ -76,8 +75,7 @@ final class PublishRules {
       boolean isFirst =
           message.expectedLastId() == 0
               && known != null
-              && (known.isUnused()
-                  || head == LegacyFormat.idFloor(edits.backlog.state().incarnation()));
+              && (known.isUnused() || head == edits.backlog.state().idFloor());
       if (head != message.expectedLastId() && !isFirst) {
         return Outcome.unexpected(head);
       }

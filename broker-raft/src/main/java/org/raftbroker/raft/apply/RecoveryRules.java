@@ -28,7 +28,6 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
@@ -83,10 +82,7 @@ public final class RecoveryRules {
     timeMillis = recovery.logMillis();
     level = Math.max(level, FeatureLevel.ISOLATION);
     long floor = LegacyRule.resolveFloor(retention, recovery.timeMillis()).restoreFloor();
-    retention =
-        retention
-            .withRestoreFloor(Math.max(floor, LegacyFormat.idFloor(archive.incarnation())))
-            .after(recovery);
+    retention = retention.withRestoreFloor(Math.max(floor, archive.idFloor())).after(recovery);
     if (archive.open()) {
       archive =
           archive.withIncarnation(

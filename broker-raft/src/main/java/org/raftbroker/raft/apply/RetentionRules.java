@@ -14,7 +14,6 @@ import org.raftbroker.raft.legacy.LegacyRule;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.KnownSubject;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.SubjectState;
@@ -130,10 +129,7 @@ final class RetentionRules {
         tenantPrefixes.stream().filter(subject.name()::startsWith).findFirst().orElse("");
     boolean getsOwnFloor =
         prefix.isEmpty()
-            && id
-                    - Math.max(
-                        edits.retention.floor(subject),
-                        LegacyFormat.idFloor(edits.backlog.state().incarnation()))
+            && id - Math.max(edits.retention.floor(subject), edits.backlog.state().idFloor())
                 > MAX_SHARED_FLOOR_STEP;
     return edits.retention.withTenantFloor(
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);

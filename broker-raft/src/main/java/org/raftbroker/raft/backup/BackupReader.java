@@ -158,13 +158,8 @@ public final class BackupReader implements BackupSource, AutoCloseable {
     }
     String id = UUID.randomUUID().toString();
     Path directory = Files.createDirectories(data.checkpoints()).resolve(id);
-    leases.put(
-        id,
-        new Lease(
-            replica,
-            List.of(),
-            fileThread
-                .nanoTime())); // registered first, so that a failed checkpoint is also deleted
+    // Register the lease first, so that a failed checkpoint is also deleted.
+    leases.put(id, new Lease(replica, List.of(), fileThread.nanoTime()));
     replica.logReaders().need(store.appliedIndex() + 1);
     store.checkpoint(directory);
     try {
