@@ -183,7 +183,7 @@ public final class BrokerNode {
     if (config.node().trustClock()) {
       clock.trustClocks();
     }
-    ReplicaDirectory directory = new PlacedReplicas(map, data::level, archived);
+    ReplicaDirectory directory = new PlacedReplicas(map, archived);
     ratis =
         new RatisNode(
             raftSettings(config, membership.addresses(), own),

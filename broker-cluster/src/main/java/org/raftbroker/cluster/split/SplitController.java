@@ -49,15 +49,21 @@ public final class SplitController {
   }
 
   /**
-   * Returns the next action.
+   * Returns the next action. Only the leader of the shard that {@link #isNext} needs to observe its
+   * replica and group.
    *
-   * @param group the leader's membership, or null if it is unknown or changing. Needed only on the
-   *     leader of the shard that {@link #isNext}
+   * @param group the leader's membership, or null if it is unknown or changing
    */
   public Action decide(
-      ClusterMap map, Layout layout, ObservedReplica replica, @Nullable RaftMembership group) {
+      ClusterMap map,
+      Layout layout,
+      @Nullable ObservedReplica replica,
+      @Nullable RaftMembership group) {
     isNext = isNext(map, layout);
-    if (!isNext || group == null || !isSettled(replica, group, map.placement(shard))) {
+    if (!isNext
+        || replica == null
+        || group == null
+        || !isSettled(replica, group, map.placement(shard))) {
       notReadyNanos = nanoClock.getAsLong();
       return isNext ? Action.PREPARE : Action.NONE;
     }

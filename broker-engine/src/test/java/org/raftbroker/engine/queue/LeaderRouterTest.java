@@ -3,11 +3,14 @@ package org.raftbroker.engine.queue;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -21,6 +24,11 @@ import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
+import org.raftbroker.raft.Peers;
+import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.ShardQueries;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Outcome;
 
 class LeaderRouterTest {
   @TempDir Path directory;
@@ -37,6 +45,18 @@ class LeaderRouterTest {
     assertThatThrownBy(() -> askLeaderThatRejectsOnce(reason))
         .extracting(BrokerException::reasonOf)
         .isEqualTo(reason);
+  }
+
+  @Test
+  void nodeWithoutAReplicaSearchesForTheLeader() {
+    var cluster = new TestShard.Cluster("n2", new AcceptsProbes(), List.of("n1"), 200);
+    try (TestShard n2 = TestShard.follower(directory, 0, cluster);
+        Dispatchers own = new Dispatchers(n2.shards, n2, n2.timer, 1 << 20, 24 << 20)) {
+      n2.status = () -> ReplicaStatus.absent(0, null);
+      var router = new LeaderRouter("n2", n2.shards, own, n2, n2.timer);
+
+      await().until(() -> "n1".equals(router.of(0)));
+    }
   }
 
   private GroupResponse askLeaderThatRejectsOnce(Reason reason) {
@@ -68,6 +88,19 @@ class LeaderRouterTest {
 
     @Override
     public Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+      throw new UnsupportedOperationException();
+    }
+  }
+
+  private static final class AcceptsProbes implements Peers {
+    @Override
+    public CompletableFuture<List<Outcome>> forward(
+        String memberId, int shard, List<Submission> submissions) {
+      return completedFuture(List.of());
+    }
+
+    @Override
+    public ShardQueries replica(String memberId, int shard) {
       throw new UnsupportedOperationException();
     }
   }

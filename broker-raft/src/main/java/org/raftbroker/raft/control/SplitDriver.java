@@ -6,7 +6,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
-import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.split.SplitController;
 import org.raftbroker.cluster.split.SplitController.Action;
 import org.raftbroker.message.Layout;
@@ -54,8 +53,8 @@ final class SplitDriver {
 
   private Action decide(ClusterMap map) {
     Layout layout = splitter.shards().layout();
-    boolean needsGroup = replica.leads() && controller.isNext(map, layout);
-    RaftMembership group = needsGroup ? replica.voters().describeStable() : null;
-    return controller.decide(map, layout, replica.observe(), group);
+    return replica.leads() && controller.isNext(map, layout)
+        ? controller.decide(map, layout, replica.observe(), replica.voters().describeStable())
+        : controller.decide(map, layout, null, null);
   }
 }

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.BrokerException;
@@ -17,18 +16,12 @@ import org.raftbroker.raft.ReplicaDirectory;
  */
 public final class PlacedReplicas implements ReplicaDirectory {
   private final CurrentMap current;
-  private final IntSupplier diskLevel;
   private final boolean hasArchive;
   private volatile List<List<String>> replicas;
   private volatile List<List<String>> placements;
 
-  /**
-   * Creates the directory. {@code diskLevel} supplies the cluster's target level, as recorded on
-   * this disk.
-   */
-  public PlacedReplicas(CurrentMap current, IntSupplier diskLevel, boolean hasArchive) {
+  public PlacedReplicas(CurrentMap current, boolean hasArchive) {
     this.current = current;
-    this.diskLevel = diskLevel;
     this.hasArchive = hasArchive;
     this.placements = current.map().placements();
     this.replicas = placements;
@@ -76,10 +69,10 @@ public final class PlacedReplicas implements ReplicaDirectory {
 
   @Override
   public int initialLevel() {
-    // A shard must not be ahead of the databases, which reach the target level when they are
-    // claimed.
-    return hasArchive && current.map().archiveId().isEmpty()
+    // A shard must not be ahead of the other members, whose version only the cluster's map shows,
+    // nor of the databases, which reach the target level when they are claimed.
+    return !current.isKnown() || (hasArchive && current.map().archiveId().isEmpty())
         ? FeatureLevel.FIRST
-        : diskLevel.getAsInt();
+        : current.map().levels().target();
   }
 }

@@ -34,9 +34,9 @@ import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.NotServedException;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
 
@@ -124,13 +124,16 @@ final class SimulatedRaft {
     ShardReader reader() {
       InvocationHandler guard =
           (proxy, method, arguments) -> {
+            if (method.getName().equals("ifServed")) {
+              return InvocationHandler.invokeDefault(proxy, method, arguments);
+            }
             ShardReader own = store == null ? null : store.reader();
             if (own == null
                 || Stream.ofNullable(arguments)
                     .flatMap(Stream::of)
                     .anyMatch(
                         any -> any instanceof Subject one && !own.split().range().contains(one))) {
-              throw new StoreException("shard " + shard + " has no such data at " + node.id);
+              throw new NotServedException("shard " + shard + " has no such data at " + node.id);
             }
             return method.invoke(own, arguments);
           };
