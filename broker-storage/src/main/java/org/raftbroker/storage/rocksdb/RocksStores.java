@@ -50,6 +50,9 @@ public final class RocksStores implements AutoCloseable {
   private static final long MAX_FILE_BYTES = 64L << 20;
   private static final long MAX_BYTES_PER_SECOND = 1L << 40;
 
+  /** Small files let compactions skip rows that no longer change, such as most of the journal. */
+  private static final long MAX_ROW_FILE_BYTES = 8L << 20;
+
   /**
    * The number of level-0 files that are compacted together. These files overlap if messages arrive
    * on many subjects. A higher number rewrites the lower levels less often, but a read may have to
@@ -152,7 +155,7 @@ public final class RocksStores implements AutoCloseable {
             .setStatsDumpPeriodSec(0);
     long writeBufferBytes = budget.writeBufferBytes();
     // Fit a level-0 compaction into the disk budget. It rewrites the level-0 files plus a base
-    // level of twice their size.
+    // level of at most twice their size.
     int mergedFiles =
         (int) Math.max(2, Math.min(compactionBytes / 3 / writeBufferBytes, LEVEL0_FILES));
     messageOptions =
@@ -163,9 +166,9 @@ public final class RocksStores implements AutoCloseable {
             .setLevel0FileNumCompactionTrigger(mergedFiles)
             .setLevel0SlowdownWritesTrigger(2 * mergedFiles)
             .setLevel0StopWritesTrigger(3 * mergedFiles)
-            // The base level is rewritten by every level-0 compaction, so it should not be much
-            // larger than all level-0 files together.
-            .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
+            // Every level-0 compaction rewrites the base level, so keep it small. A flushed file is
+            // far smaller than a write buffer if its frames went to the message log.
+            .setMaxBytesForLevelBase(2 * writeBufferBytes)
             // Size the files so that a lower-level compaction, which merges one file with about ten
             // files of the next level, fits into the disk budget.
             .setTargetFileSizeBase(Math.min(compactionBytes / 12, MAX_FILE_BYTES))
@@ -180,7 +183,9 @@ public final class RocksStores implements AutoCloseable {
             .setLevel0FileNumCompactionTrigger(ROW_LEVEL0_FILES)
             .setLevel0SlowdownWritesTrigger(2 * LEVEL0_FILES)
             .setLevel0StopWritesTrigger(3 * LEVEL0_FILES)
-            .setMaxBytesForLevelBase(ROW_LEVEL0_FILES * writeBufferBytes)
+            .setMaxBytesForLevelBase(writeBufferBytes)
+            .setTargetFileSizeBase(
+                Math.min(messageOptions.targetFileSizeBase(), MAX_ROW_FILE_BYTES))
             .setMemtableWholeKeyFiltering(true)
             .setMemtablePrefixBloomSizeRatio(0.01);
     frameOptions = frameOptions();
