@@ -3,9 +3,12 @@ package org.raftbroker.storage.rocksdb;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -30,9 +33,10 @@ record MessageLog(Database db) {
   private static final int MIN_FRAME_BYTES = 256;
 
   /**
-   * The limit with an archive, where each frame is also read twice by subject and then reclaimed.
+   * The limit for frames that the archiver or a consumer group will read by subject, which takes a
+   * second lookup.
    */
-  private static final int MIN_ARCHIVED_FRAME_BYTES = 1024;
+  private static final int MIN_CONSUMED_FRAME_BYTES = 1024;
 
   /**
    * An entry with this many messages of a single subject stays inline. Such rows arrive in key
@@ -46,24 +50,29 @@ record MessageLog(Database db) {
   /** A position consists of a log index, and this many bits for the offset within the entry. */
   private static final int OFFSET_BITS = 16;
 
-  /** Writes the message that is at the given offset among an entry's messages. */
-  void put(WriteBatch batch, Changes changes, int offset, long number) throws RocksDBException {
-    StoredMessage message = changes.messages().get(offset);
-    byte[] value = message.frame();
-    long position = position(changes.logIndex(), offset);
+  /** Writes an entry's messages. {@code numbers} maps each of their subjects to its number. */
+  void write(WriteBatch batch, Changes changes, ToLongFunction<Subject> numbers)
+      throws RocksDBException {
     boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
-    if (!LegacyFormat.INLINE_FRAMES.appliesAt(changes.level())
-        && !isRun
-        && value.length >= minFrameBytes(changes.archive())
-        && position != FramePointer.INLINE) {
-      batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
-      value = FramePointer.to(position, value).value();
+    boolean usesLog = !isRun && !LegacyFormat.INLINE_FRAMES.appliesAt(changes.level());
+    Set<Subject> queued = new HashSet<>();
+    changes.groups().wakeups().forEach(wakeup -> queued.add(wakeup.key().subject()));
+    int offset = 0;
+    for (StoredMessage message : changes.messages()) {
+      long number = numbers.applyAsLong(message.subject());
+      long position = position(changes.logIndex(), offset++);
+      int minBytes = minFrameBytes(changes.archive().open() || queued.contains(message.subject()));
+      byte[] value = message.frame();
+      if (usesLog && value.length >= minBytes && position != FramePointer.INLINE) {
+        batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
+        value = FramePointer.to(position, value).value();
+      }
+      batch.put(db.messages, Rows.messageKey(number, message.id()), value);
     }
-    batch.put(db.messages, Rows.messageKey(number, message.id()), value);
   }
 
-  private static int minFrameBytes(ArchiveState archive) {
-    return archive.open() ? MIN_ARCHIVED_FRAME_BYTES : MIN_FRAME_BYTES;
+  private static int minFrameBytes(boolean isConsumed) {
+    return isConsumed ? MIN_CONSUMED_FRAME_BYTES : MIN_FRAME_BYTES;
   }
 
   private static long position(long logIndex, long offset) {
@@ -172,7 +181,7 @@ record MessageLog(Database db) {
   private boolean isLikelyInLog(JournalPage.Range range, ArchiveState archive) {
     return db.hasFrames()
         && range.count() < MIN_RUN_MESSAGES
-        && range.bytes() >= range.count() * minFrameBytes(archive);
+        && range.bytes() >= range.count() * minFrameBytes(archive.open());
   }
 
   /**

@@ -276,11 +276,10 @@ public final class RocksShardStore implements AutoCloseable {
           batch.put(Rows.numbers(Rows.NAME, state.number()), entry.getKey().utf8());
         }
       }
-      for (int offset = 0; offset < changes.messages().size(); offset++) {
-        StoredMessage message = changes.messages().get(offset);
-        long number = numberIn(changes, message.subject());
-        log.put(batch, changes, offset, number);
+      log.write(batch, changes, subject -> numberIn(changes, subject));
+      for (StoredMessage message : changes.messages()) {
         if (expiresLocally(message, changes)) {
+          long number = numberIn(changes, message.subject());
           batch.put(
               Rows.expiresKey(message.expiresAtMillis(), number, message.id()),
               ByteBuffer.allocate(4).putInt(message.frame().length).array());
