@@ -33,6 +33,7 @@ final class EntryWriter {
   private final long timeMillis;
   private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
   private final List<StoredMessage> messages = new ArrayList<>();
+  private final List<GroupChanges.Wakeup> wakeups = new ArrayList<>();
   private final List<ReservedRange> reserved = new ArrayList<>();
   private final Map<Long, OriginState> origins = new LinkedHashMap<>();
   private final List<Long> forgottenOrigins = new ArrayList<>();
@@ -98,6 +99,12 @@ final class EntryWriter {
   EntryWriter openArchive() {
     archive = new ArchiveState(new Incarnation(1, 7), true);
     subjects.replaceAll((subject, before) -> state(subject));
+    return this;
+  }
+
+  EntryWriter wakeGroup(Subject subject) {
+    wakeups.add(
+        new GroupChanges.Wakeup(new GroupChanges.CursorKey(1, subject), null, state(subject)));
     return this;
   }
 
@@ -169,7 +176,9 @@ final class EntryWriter {
             Changes.Kept.NONE,
             Changes.Tier.NONE,
             null,
-            GroupChanges.NONE,
+            new GroupChanges(
+                Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), List.of(),
+                Map.of(), List.of(), List.of(), wakeups),
             null));
     return messages.stream().map(StoredMessage::id).toList();
   }

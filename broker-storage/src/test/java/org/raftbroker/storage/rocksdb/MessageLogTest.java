@@ -287,6 +287,18 @@ final class MessageLogTest {
     assertThat(frames()).isOne();
   }
 
+  @Test
+  void keepsLargerFramesInlineOnlyForTheSubjectsOfGroups() {
+    entry(store, 1)
+        .append(ORDERS, body(512))
+        .append(ORDERS, body(1024))
+        .append(new Subject("events"), body(512))
+        .wakeGroup(ORDERS)
+        .write();
+
+    assertThat(frames()).isEqualTo(2);
+  }
+
   /** Writes files of 1,000 messages of 1 KiB. The next {@link #expire} removes the unkept ones. */
   private void publish(int files, IntPredicate isKept) {
     for (int file = 0; file < files; file++) {
