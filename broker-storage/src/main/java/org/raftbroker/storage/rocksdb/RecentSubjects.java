@@ -15,14 +15,22 @@ import org.raftbroker.storage.SubjectState;
  * A size-bounded cache of the states of recently changed subjects. Only the apply thread adds
  * states, so a reader can never replace a new state with an old one. Any thread may read.
  *
- * <p>A state is cached as one small array, which halves its size, and the garbage collector's work.
+ * <p>With many subjects, a state is packed into one small array, which halves its size, and the
+ * garbage collector's work. With few, packing would only cost CPU time.
  */
 final class RecentSubjects {
   /** Heap usage of a map entry, excluding the contents of the name and of the packed state. */
   private static final int ENTRY_BYTES = 104;
 
+  /** The additional heap usage of a state that is not packed. */
+  private static final int STATE_BYTES = 256;
+
+  /** States are packed once the cache holds its limit divided by this. */
+  private static final int PACKING_DIVISOR = 16;
+
   private final LongSupplier maxBytes;
-  private final Map<String, byte[]> states = new ConcurrentHashMap<>();
+  // Each value is a SubjectState or its packed bytes. A wrapper type would add an object per state.
+  private final Map<String, Object> states = new ConcurrentHashMap<>();
 
   // Confined to the apply thread.
   private long bytes;
@@ -34,8 +42,10 @@ final class RecentSubjects {
 
   /** Returns a subject's state, or null if it is not cached. */
   @Nullable SubjectState get(Subject subject) {
-    byte[] packed = states.get(subject.name());
-    return packed == null ? null : Rows.subjectState(unpack(packed));
+    Object cached = states.get(subject.name());
+    return cached instanceof byte[] packed
+        ? Rows.subjectState(unpack(packed))
+        : (SubjectState) cached;
   }
 
   void putAll(Map<Subject, SubjectState> changed) {
@@ -54,8 +64,9 @@ final class RecentSubjects {
     if (state.isBlank()) {
       forget(name); // its row may have been deleted from the store
     } else {
-      byte[] packed = pack(Rows.subjectValue(state));
-      bytes += size(name, packed) - size(name, states.put(name, packed));
+      Object cached =
+          bytes < maxBytes.getAsLong() / PACKING_DIVISOR ? state : pack(Rows.subjectValue(state));
+      bytes += size(name, cached) - size(name, states.put(name, cached));
     }
   }
 
@@ -78,8 +89,9 @@ final class RecentSubjects {
     }
   }
 
-  private static int size(String name, byte @Nullable [] packed) {
-    return packed == null ? 0 : ENTRY_BYTES + name.length() + packed.length;
+  private static int size(String name, @Nullable Object cached) {
+    int stateBytes = cached instanceof byte[] packed ? packed.length : STATE_BYTES;
+    return cached == null ? 0 : ENTRY_BYTES + name.length() + stateBytes;
   }
 
   /** Run-length encodes the zeros, of which a row mostly consists. */

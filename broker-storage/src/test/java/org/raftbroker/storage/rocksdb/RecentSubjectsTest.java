@@ -65,4 +65,15 @@ class RecentSubjectsTest {
         .hasSizeBetween(600, 800)
         .allSatisfy((subject, state) -> assertThat(recent.get(subject)).isEqualTo(state));
   }
+
+  @Test
+  void packsStatesOnlyWithManySubjects() {
+    RecentSubjects recent = new RecentSubjects(() -> 1 << 20);
+    SubjectState state = SubjectState.first(1, 1);
+
+    IntStream.range(0, 1_000).forEach(i -> recent.putAll(Map.of(subject(i, 10), state)));
+
+    assertThat(recent.get(subject(0, 10))).isSameAs(state);
+    assertThat(recent.get(subject(999, 10))).isEqualTo(state).isNotSameAs(state);
+  }
 }
