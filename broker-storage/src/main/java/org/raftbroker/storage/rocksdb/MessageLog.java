@@ -143,12 +143,13 @@ record MessageLog(Database db) {
   Map<JournalPage.Range, List<StoredMessage>> messages(
       List<JournalPage.Range> ranges,
       Rows.Position applied,
+      GroupRows groups,
       Function<Subject, @Nullable SubjectState> states) {
     List<JournalPage.Range> retained = new ArrayList<>();
     List<byte[]> keys = new ArrayList<>();
     for (JournalPage.Range range : ranges) {
       SubjectState state =
-          isLikelyInLog(range, applied.archive()) ? states.apply(range.subject()) : null;
+          isLikelyInLog(range, applied.archive(), groups) ? states.apply(range.subject()) : null;
       if (state != null
           && range.fromId() >= state.firstId()
           && range.fromId() > state.evictedId()) {
@@ -178,10 +179,12 @@ record MessageLog(Database db) {
     return found;
   }
 
-  private boolean isLikelyInLog(JournalPage.Range range, ArchiveState archive) {
-    return db.hasFrames()
-        && range.count() < MIN_RUN_MESSAGES
-        && range.bytes() >= range.count() * minFrameBytes(archive.open());
+  private boolean isLikelyInLog(JournalPage.Range range, ArchiveState archive, GroupRows groups) {
+    if (!db.hasFrames() || range.count() >= MIN_RUN_MESSAGES) {
+      return false;
+    }
+    boolean isConsumed = archive.open() || groups.fanOut(range.subject()) > 0;
+    return range.bytes() >= range.count() * minFrameBytes(isConsumed);
   }
 
   /**

@@ -646,6 +646,7 @@ abstract class RocksShardReader implements ShardReader {
             store.log.messages(
                 ranges,
                 store.position,
+                store.groups,
                 subject ->
                     store.split.range().contains(subject)
                         ? store.subjectRows.lagging(subject)
