@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Subject;
@@ -61,6 +62,7 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
  */
 @Tag("system")
 @Tag("slow")
+@Isolated // restarts under load, next to both databases, need both CPUs
 class RollingUpgradeTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
