@@ -76,7 +76,7 @@ public final class CurrentPolicy {
       throw unknown();
     }
     return editor
-        .change(
+        .changeLinearizably(
             map ->
                 map.withAccessPolicy(
                     PolicyChange.apply(Policy.decode(map.accessPolicy()), change).toByteString()))

@@ -1,8 +1,10 @@
 package org.raftbroker.server.cluster;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.BrokerException;
@@ -33,6 +35,33 @@ public record MapEditor(
    */
   public CompletableFuture<ClusterMap> change(UnaryOperator<ClusterMap> change) {
     return attempt(change, MAX_ATTEMPTS);
+  }
+
+  /**
+   * Like {@link #change}, but fails only if the newest map rejects the change. This node's copy may
+   * lack an update that the caller has seen on another node. A rejection costs a write, so periodic
+   * tasks, which try again anyway, use {@link #change}.
+   */
+  public CompletableFuture<ClusterMap> changeLinearizably(UnaryOperator<ClusterMap> change) {
+    AtomicReference<@Nullable BrokerException> lastRejection = new AtomicReference<>();
+    return change(
+            map -> {
+              try {
+                lastRejection.set(null);
+                return change.apply(map);
+              } catch (BrokerException rejection) {
+                lastRejection.set(rejection);
+                return map;
+              }
+            })
+        .thenApply(
+            changed -> {
+              BrokerException rejection = lastRejection.get();
+              if (rejection != null) {
+                throw rejection;
+              }
+              return changed;
+            });
   }
 
   private CompletableFuture<ClusterMap> attempt(UnaryOperator<ClusterMap> change, int left) {

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.metadata.Levels;
+import org.raftbroker.cluster.placement.ClusterChange;
 import org.raftbroker.engine.TestShard;
 
 class MapEditorTest {
@@ -39,6 +40,25 @@ class MapEditorTest {
 
       assertThat(added.get(10, TimeUnit.SECONDS)).isEqualTo(WITH);
       assertThat(here.get().version()).isGreaterThan(elsewhere.get().version());
+    }
+  }
+
+  /** Regression test: a member that had just joined was unknown to a request on another node. */
+  @Test
+  void onlyTheLatestMapCanRejectARequest(@TempDir Path directory) throws Exception {
+    try (TestShard replica = new TestShard(directory)) {
+      CurrentMap elsewhere = new CurrentMap(WITHOUT);
+      new MapEditor(elsewhere, replica.shard::submit).change(map -> WITH).get(10, TimeUnit.SECONDS);
+      MapEditor here = new MapEditor(new CurrentMap(WITHOUT), replica.shard::submit);
+
+      var activated = here.changeLinearizably(map -> ClusterChange.activate(map, "n3"));
+      here.current().offer(elsewhere.get().version(), WITH);
+
+      assertThat(activated).succeedsWithin(10, TimeUnit.SECONDS).isEqualTo(WITH);
+      assertThat(here.changeLinearizably(map -> ClusterChange.activate(map, "n4")))
+          .failsWithin(10, TimeUnit.SECONDS)
+          .withThrowableThat()
+          .withMessageContaining("n4");
     }
   }
 

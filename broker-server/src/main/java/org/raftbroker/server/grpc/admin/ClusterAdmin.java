@@ -70,7 +70,7 @@ public record ClusterAdmin(
     CompletableFuture<Map<String, DiskCapacity>> measured =
         request.hasSplit() ? disks(self.get()) : CompletableFuture.completedFuture(Map.of());
     return measured
-        .thenCompose(disks -> editor.change(map -> changed(map, request, disks)))
+        .thenCompose(disks -> editor.changeLinearizably(map -> changed(map, request, disks)))
         .thenApply(changed -> description());
   }
 
