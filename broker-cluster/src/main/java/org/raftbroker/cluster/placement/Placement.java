@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -110,7 +111,7 @@ public final class Placement {
     List<String> placement = placements.get(shard);
     List<String> fullestFirst = new ArrayList<>(placement);
     fullestFirst.sort(
-        reachableFirst()
+        Comparator.comparing((String id) -> unreachable.contains(id))
             .thenComparingInt(this::load)
             .thenComparing(Comparator.naturalOrder())
             .reversed());
@@ -130,18 +131,21 @@ public final class Placement {
     List<String> placement = placements.get(shard);
     while (placement.size() < replicas) {
       String minimum =
-          loads.stream()
-              .map(Load::member)
-              .filter(id -> !placement.contains(id) && zones.allows(placement, id))
-              .min(reachableFirst())
+          leastLoaded(placement, unreachable)
+              .or(() -> leastLoaded(placement, Set.of()))
               .orElseThrow();
       placement.add(minimum);
       count(shard, minimum);
     }
   }
 
-  private Comparator<String> reachableFirst() {
-    return Comparator.comparing(unreachable::contains);
+  /** Returns the member with the fewest replicas among those that may join a placement. */
+  private Optional<String> leastLoaded(List<String> placement, Set<String> excluded) {
+    return loads.stream()
+        .map(Load::member)
+        .filter(
+            id -> !excluded.contains(id) && !placement.contains(id) && zones.allows(placement, id))
+        .findFirst();
   }
 
   private void balanceReplicas() {
