@@ -22,7 +22,7 @@
     <then>
       <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
         <target>System.err</target>
-        <encoder class="ch.qos.logback.classic.encoder.JsonEncoder">
+        <encoder class="org.raftbroker.server.logging.JsonLogEncoder">
           <withSequenceNumber>false</withSequenceNumber>
           <withNanoseconds>false</withNanoseconds>
           <withContext>false</withContext>
