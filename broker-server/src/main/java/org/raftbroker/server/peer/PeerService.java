@@ -42,6 +42,9 @@ import org.slf4j.LoggerFactory;
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
 
+  private static final Status STOPPING =
+      Status.UNAVAILABLE.withDescription("this node is stopping");
+
   private final ForwardedSubmissions submissions;
   private final ReplicaQueryHandler responses;
   private final Shards shards;
@@ -51,6 +54,7 @@ public final class PeerService {
   private final EventLoops loops;
   private final Set<LinkCall> linked = ConcurrentHashMap.newKeySet();
   private final Set<ForwardCall> forwarding = ConcurrentHashMap.newKeySet();
+  private volatile boolean stopping;
 
   /** Creates the service. Queries for shards without a local replica are rejected. */
   public PeerService(
@@ -104,6 +108,9 @@ public final class PeerService {
     ForwardCall started = new ForwardCall(call, loops.current(), submissions, forwarding::remove);
     forwarding.add(started);
     started.start();
+    if (stopping) {
+      started.end(STOPPING);
+    }
     return started;
   }
 
@@ -119,6 +126,9 @@ public final class PeerService {
     LinkCall started = new LinkCall(call, loops.current(), dispatchers, matches, linked::remove);
     linked.add(started);
     started.start();
+    if (stopping) {
+      started.end(STOPPING);
+    }
     return started;
   }
 
@@ -154,13 +164,13 @@ public final class PeerService {
   }
 
   /**
-   * Closes the link and forward streams at shutdown. Forward streams first send their pending
-   * responses. Follow streams close when their subscriptions end.
+   * Closes the link and forward streams at shutdown, including those that open later. Forward
+   * streams first send their pending responses. Follow streams close when their subscriptions end.
    */
   public void endStreams() {
-    Status stopping = Status.UNAVAILABLE.withDescription("this node is stopping");
-    forwarding.forEach(call -> call.end(stopping));
-    linked.forEach(call -> call.end(stopping));
+    stopping = true;
+    forwarding.forEach(call -> call.end(STOPPING));
+    linked.forEach(call -> call.end(STOPPING));
   }
 
   private void deliver(PublishRequest hop, StreamObserver<BroadcastResponse> response) {

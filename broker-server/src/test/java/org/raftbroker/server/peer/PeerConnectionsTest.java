@@ -262,6 +262,17 @@ final class PeerConnectionsTest {
     assertThat(here.server.close(Duration.ofSeconds(10))).as("ended by themselves").isTrue();
   }
 
+  @Test
+  void stoppingNodeEndsAStreamThatOpensLate() throws Exception {
+    TestNode there = start("n2", PeerConfig.DEFAULT);
+    here.peerService.endStreams();
+
+    // The request may arrive before or after the end of its stream.
+    get(there.peers.forward("n1", 0, List.of(submission("a"))).exceptionally(ended -> List.of()));
+
+    assertThat(here.server.close(Duration.ofSeconds(10))).as("ended by itself").isTrue();
+  }
+
   private TestNode start(String id, PeerConfig config) {
     Path own = directory.resolve("start" + ++starts);
     TestNode node = TestNode.of(own, id, List.of(first, second), config);
