@@ -12,6 +12,7 @@ import org.raftbroker.raft.replica.Quarantine.Mark;
 import org.raftbroker.raft.replica.Quarantine.Step;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * A replica's {@link ReplicaState} and its transitions. The states of a rebuild are written to the
@@ -88,7 +89,8 @@ final class ReplicaLifecycle {
   void fail(String what, @Nullable Throwable cause) {
     String problem = what + (cause == null ? "" : ": " + Failures.rootMessage(cause));
     if (status.getAndUpdate(was -> was.failed(problem)).problem == null) {
-      log.atError()
+      // A stopping node interrupts the threads that are starting its replicas.
+      log.atLevel(Thread.currentThread().isInterrupted() ? Level.INFO : Level.ERROR)
           .setCause(cause)
           .addKeyValue("shard", shard)
           .addKeyValue("problem", problem)

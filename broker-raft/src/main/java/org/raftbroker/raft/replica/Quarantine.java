@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Properties;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,14 +34,16 @@ public record Quarantine(Path file) {
       return null;
     }
     Properties properties = DurableFiles.read(file);
-    try {
-      return new Mark(
-          Step.valueOf(properties.getProperty("step", "")),
-          properties.getProperty("why", ""),
-          Boolean.parseBoolean(properties.getProperty("new", "false")));
-    } catch (IllegalArgumentException e) {
-      throw new IOException(file + " cannot be parsed; the keys 'step' and 'why' are required", e);
+    String step = properties.getProperty("step", "");
+    if (Stream.of(Step.values()).map(Step::name).noneMatch(step::equals)) {
+      throw new IOException(
+          "%s has the unknown step \"%s\"; if the other nodes are healthy, replace this disk"
+              .formatted(file, step));
     }
+    return new Mark(
+        Step.valueOf(step),
+        properties.getProperty("why", ""),
+        Boolean.parseBoolean(properties.getProperty("new", "false")));
   }
 
   /** Durably creates or replaces the marker. */

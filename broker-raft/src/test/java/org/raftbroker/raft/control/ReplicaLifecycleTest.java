@@ -1,13 +1,21 @@
 package org.raftbroker.raft.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchIOException;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.raft.replica.Quarantine;
+import org.slf4j.LoggerFactory;
 
 final class ReplicaLifecycleTest {
   @TempDir Path directory;
@@ -54,6 +62,34 @@ final class ReplicaLifecycleTest {
     replica.startLearner();
     assertThat(replica.promote()).isTrue();
     assertThat(replica.status()).isEqualTo(startProcess().status());
+  }
+
+  @Test
+  void problemNamesAnUnreadableMarker() throws IOException {
+    ReplicaLifecycle replica = startProcess();
+    Path marker = Files.createFile(directory.resolve("marker"));
+
+    replica.fail("cannot start", catchIOException(replica::resumeRebuild));
+
+    assertThat(replica.status().problem()).contains(marker.toString());
+  }
+
+  @Test
+  void interruptedStartIsNotLoggedAsAnError() throws IOException {
+    ReplicaLifecycle replica = startProcess();
+    Logger logger = (Logger) LoggerFactory.getLogger(ReplicaLifecycle.class);
+    ListAppender<ILoggingEvent> logged = new ListAppender<>();
+    logged.start();
+    logger.addAppender(logged);
+    try {
+      Thread.currentThread().interrupt();
+      replica.fail("cannot start", new ClosedByInterruptException());
+    } finally {
+      Thread.interrupted();
+      logger.detachAppender(logged);
+    }
+
+    assertThat(logged.list).noneMatch(event -> event.getLevel().equals(Level.ERROR));
   }
 
   private ReplicaLifecycle startProcess() throws IOException {
