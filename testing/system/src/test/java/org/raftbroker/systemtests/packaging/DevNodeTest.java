@@ -126,9 +126,13 @@ class DevNodeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"768MiB, 224, Serial, 32MiB", "6GiB, 1792, G1, 256MiB", "96GiB, 8192, G1, 1170MiB"})
+  @CsvSource({
+    "768MiB, 224, Serial, 32MiB, 16MiB",
+    "6GiB, 1792, G1, 256MiB, 128MiB",
+    "96GiB, 8192, G1, 1170MiB, 585MiB"
+  })
   void memorySettingDeterminesHeapGarbageCollectorAndCaches(
-      String memory, long heapMib, String collector, String cache) throws Exception {
+      String memory, long heapMib, String collector, String cache, String tail) throws Exception {
     String printed =
         Shell.run(
             "env BROKER_MEMORY=%s BROKER_JAVA_OPTS=-XX:+PrintCommandLineFlags %s --show-config"
@@ -136,7 +140,7 @@ class DevNodeTest {
 
     assertThat(printed)
         .contains("-XX:MaxHeapSize=" + (heapMib << 20), "-XX:+Use" + collector + "GC")
-        .contains("store.blockCacheBytes = " + cache, "delivery.tailBytes = " + cache);
+        .contains("store.blockCacheBytes = " + cache, "delivery.tailBytes = " + tail);
   }
 
   private String withTemporaryFilesHere() {
