@@ -27,6 +27,8 @@ const (
 	betweenPublishes  = 200 * time.Millisecond
 	// patience is how long a report waits for previously acknowledged messages to be delivered.
 	patience = time.Minute
+	// Messages that take longer than slow are logged, which distinguishes a stall from a growing backlog.
+	slow = 500 * time.Millisecond
 )
 
 type message struct {
@@ -105,7 +107,7 @@ func (h *history) publish(client *raftbroker.Client, subject string) {
 		id, err := client.Publish(context.Background(), subject, []byte(body))
 		if err != nil {
 			h.fail("a publish on %s failed: %v", subject, err)
-		} else if !h.record(h.acknowledged, message{subject, id}, body, &h.report.Publish) {
+		} else if !h.record("acknowledged", h.acknowledged, message{subject, id}, body, &h.report.Publish) {
 			h.fail("id %d of %s was given twice", id, subject)
 		}
 	}
@@ -122,7 +124,7 @@ func (h *history) subscribe(client *raftbroker.Client, subject string) {
 			h.fail("the subscriber of %s got %d after %d", subject, m.ID, last)
 		}
 		last = m.ID
-		h.record(h.delivered, message{subject, m.ID}, string(m.Body), &h.report.Delivery)
+		h.record("delivered", h.delivered, message{subject, m.ID}, string(m.Body), &h.report.Delivery)
 	}
 }
 
@@ -131,7 +133,7 @@ func (h *history) work(client *raftbroker.Client) {
 		if d.ID > 1 && h.body(h.worked, message{d.Subject, d.ID - 1}) == "" {
 			h.fail("a worker got %d of %s before the message in front of it", d.ID, d.Subject)
 		}
-		h.record(h.worked, message{d.Subject, d.ID}, string(d.Body), &h.report.Work)
+		h.record("worked", h.worked, message{d.Subject, d.ID}, string(d.Body), &h.report.Work)
 		return nil
 	})
 	h.fail("a worker ended: %v", err)
@@ -139,7 +141,7 @@ func (h *history) work(client *raftbroker.Client) {
 
 // record stores a message that has not been seen before, and updates longest with its age. It returns whether the
 // message was new.
-func (h *history) record(seen map[message]string, m message, body string, longest *float64) bool {
+func (h *history) record(event string, seen map[message]string, m message, body string, longest *float64) bool {
 	began, err := time.Parse(time.RFC3339Nano, body)
 	if err != nil {
 		h.fail("%v has the body %q", m, body)
@@ -150,7 +152,11 @@ func (h *history) record(seen map[message]string, m message, body string, longes
 		return false
 	}
 	seen[m] = body
-	*longest = max(*longest, time.Since(began).Seconds())
+	age := time.Since(began)
+	if age > slow {
+		log.Printf("%s %d %s after %.1f s", m.subject, m.id, event, age.Seconds())
+	}
+	*longest = max(*longest, age.Seconds())
 	return true
 }
 
