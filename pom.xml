@@ -39,7 +39,7 @@
 
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
-    <revision>1.3.0</revision>
+    <revision>1.4.0-SNAPSHOT</revision>
     <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!fuzz</tests.tags>
     <!-- Test JVMs per module. On two cores, a second JVM's cluster starves the first until its nodes time out. -->

@@ -94,7 +94,7 @@ spec:
               app.kubernetes.io/name: raftbroker
       initContainers:
         - name: own-name
-          image: "raftbroker:1.3.0"
+          image: "raftbroker:1.4.0-SNAPSHOT"
           imagePullPolicy: IfNotPresent
           command:
             - bash
@@ -123,7 +123,7 @@ spec:
             limits: {memory: 64Mi}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
         - name: contract
-          image: "raftbroker:1.3.0"
+          image: "raftbroker:1.4.0-SNAPSHOT"
           imagePullPolicy: IfNotPresent
           command: [cp, /opt/raftbroker/proto/raftbroker.protoset, /etc/envoy-contract/]
           resources:
@@ -160,7 +160,7 @@ spec:
             - {name: proxy, mountPath: /etc/envoy-proxy, readOnly: true}
       containers:
         - name: broker
-          image: "raftbroker:1.3.0"
+          image: "raftbroker:1.4.0-SNAPSHOT"
           imagePullPolicy: IfNotPresent
           ports:
             - {name: grpc, containerPort: 9091}
