@@ -24,7 +24,8 @@ import (
 const (
 	clients           = 3
 	subjectsPerClient = 2
-	betweenPublishes  = 200 * time.Millisecond
+	// An ordered queue needs a round trip per message, which is slow while starting nodes occupy the CPUs.
+	betweenPublishes = 500 * time.Millisecond
 	// patience is how long a report waits for previously acknowledged messages to be delivered.
 	patience = time.Minute
 	// Messages that take longer than slow are logged, which distinguishes a stall from a growing backlog.
