@@ -2,13 +2,10 @@ package raftbroker
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"maps"
 	"math"
-	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"raftbroker.org/raftbroker/contract"
@@ -19,10 +16,7 @@ import (
 type Client struct {
 	nodes  *nodes
 	inject func(context.Context, map[string]string)
-	// origin is the prefix of generated idempotency keys. The keys start with # and are sequential, which lets nodes
-	// store dozens of keys in one row.
-	origin string
-	keys   atomic.Int64
+	keys   keyGenerator
 
 	// closing is cancelled when Close begins, which drains the workers. The mutex serializes the cancellation with
 	// worker startup.
@@ -48,7 +42,7 @@ func NewWith(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := &Client{nodes: nodes, inject: config.Inject, origin: rand.Text()}
+	client := &Client{nodes: nodes, inject: config.Inject}
 	client.closing, client.beginClose = context.WithCancel(context.Background())
 	client.publisher = client.NewPublisher()
 	return client, nil
@@ -129,7 +123,7 @@ func (c *Client) request(ctx context.Context, subject string, body []byte, optio
 
 func (c *Client) keyed(request *contract.PublishRequest) *contract.PublishRequest {
 	if request.IdempotencyKey == "" {
-		request.IdempotencyKey = "#" + c.origin + "-" + strconv.FormatInt(c.keys.Add(1), 36)
+		request.IdempotencyKey = c.keys.next(time.Now())
 	}
 	return request
 }

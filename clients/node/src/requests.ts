@@ -3,6 +3,7 @@ import { type PublishRequest, PublishRequestSchema } from "./contract/broker_pb.
 import type { ClientOptions, PublishOptions } from "./options.js";
 
 const MAX_SECONDS = 2 ** 31 - 1;
+const KEY_PAUSE_MILLIS = 1000;
 const UTF8 = new TextEncoder();
 
 /**
@@ -52,12 +53,33 @@ function checkedHeaders(headers: Readonly<Record<string, string>>): typeof heade
 }
 
 /**
- * Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of
- * keys in one row.
+ * Generates idempotency keys. The keys start with # and are sequential, which lets nodes store
+ * dozens of keys in one row.
+ *
+ * Processes that are restored from one snapshot must not continue the same sequence, or nodes would
+ * drop their messages as duplicates. The random prefix is therefore drawn on first use, and again
+ * after a pause. Only the wall clock includes the time spent in a snapshot.
  */
-export class Requests {
-  private readonly origin = newKey();
+class KeyGenerator {
+  private prefix = "";
   private count = 0;
+  private usedAt = -Infinity;
+
+  next(): string {
+    const now = Date.now();
+    if (Math.abs(now - this.usedAt) >= KEY_PAUSE_MILLIS) {
+      // Include the precise time, because a snapshot may also copy OpenSSL's random state.
+      const nanos = Math.round(1e6 * performance.now()) % 1e9;
+      this.prefix = `#${newKey()}-${now.toString(36)}${nanos.toString(36)}-`;
+    }
+    this.usedAt = now;
+    return this.prefix + (++this.count).toString(36);
+  }
+}
+
+/** Builds requests. */
+export class Requests {
+  private readonly keys = new KeyGenerator();
 
   constructor(private readonly inject: ClientOptions["inject"]) {}
 
@@ -72,8 +94,7 @@ export class Requests {
       subject: checked("the subject", subject),
       body: bytesOf(body),
       idempotencyKey:
-        checked("the idempotency key", options.idempotencyKey ?? "") ||
-        `#${this.origin}-${(++this.count).toString(36)}`,
+        checked("the idempotency key", options.idempotencyKey ?? "") || this.keys.next(),
       headers: { ...checkedHeaders(headers), ...checkedHeaders(options.headers ?? {}) },
       expirationSeconds: Math.ceil(seconds),
       ...(options.expectedLastId !== undefined && {

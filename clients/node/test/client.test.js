@@ -11,6 +11,7 @@ import { Batches } from "../dist/batches.js";
 import { Settlement_Action as Action, Broker } from "../dist/contract/broker_pb.js";
 import { Client, Code } from "../dist/index.js";
 import { isBeyond } from "../dist/message.js";
+import { Requests } from "../dist/requests.js";
 
 const NOBODY = ["127.0.0.1:1"];
 const [TIMEOUT, GRACE] = [100, 50];
@@ -156,4 +157,19 @@ test("detects a head below the position", () => {
   assert.ok(isBeyond(resumed, { progress: { headId: 4n } }));
   assert.ok(!isBeyond(resumed, { progress: { headId: 5n } }));
   assert.ok(!isBeyond({ start: { id: 6 } }, { progress: { headId: 4n } }));
+});
+
+// Regression test: all processes restored from one snapshot generated the same keys.
+test("keys continue their sequence unless the clock jumps", (t) => {
+  let now = Date.now();
+  t.mock.method(Date, "now", () => now);
+  const requests = new Requests();
+
+  const prefixes = [0, 999, 999, 1000, -1000].map((jump) => {
+    now += jump;
+    return requests.build("a", "", {}).idempotencyKey.slice(0, -1);
+  });
+
+  const firstUses = prefixes.map((prefix) => prefixes.indexOf(prefix));
+  assert.deepEqual(firstUses, [0, 0, 0, 3, 4]);
 });

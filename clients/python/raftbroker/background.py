@@ -38,6 +38,7 @@ class Background:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
         self._forked = threading.Event()
+        self._thread_pid = 0
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -46,6 +47,12 @@ class Background:
                 self._loop = asyncio.new_event_loop()
                 self._thread = threading.Thread(target=self._loop.run_forever, name="raftbroker", daemon=True)
                 self._thread.start()
+                self._thread_pid = os.getpid()
+            elif self._thread_pid != os.getpid():
+                raise RuntimeError(
+                    "this process was forked without Python's fork hooks after its parent had used a client, so the "
+                    "client's thread is gone; make the first call after the fork, or start uWSGI with --lazy-apps"
+                )
             return self._loop
 
     def require_other_thread(self) -> None:
@@ -61,7 +68,8 @@ class Background:
         self.require_other_thread()
         require_native_threads()
         require_grpc()
-        future = asyncio.run_coroutine_threadsafe(run(), self.loop)
+        loop = self.loop
+        future = asyncio.run_coroutine_threadsafe(run(), loop)
         try:
             return future.result()
         finally:

@@ -6,33 +6,44 @@ import itertools
 import math
 import os
 import secrets
+import time
 from collections.abc import Callable
 
 from raftbroker.contract.broker_pb2 import PublishRequest
 from raftbroker.options import PublishOptions, require_known
 
-_process = secrets.token_hex(6)
+_KEY_PAUSE_SECONDS = 1.0
 
 
-def _after_fork() -> None:
-    """Prevents a forked child from reusing the idempotency keys of its parent and siblings. Nodes would otherwise drop
-    the child's messages as duplicates."""
-    global _process
-    _process = secrets.token_hex(6)
+class _KeyGenerator:
+    """Generates idempotency keys. The keys start with # and are sequential, which lets nodes store dozens of keys in
+    one row.
 
+    Copies of a process must not continue the same sequence, or nodes would drop their messages as duplicates. The
+    random prefix is therefore drawn on first use in each process, and again after a pause, which may have been a
+    snapshot. Fork hooks would not suffice, because uWSGI does not run them.
+    """
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+    def __init__(self) -> None:
+        self._prefix = ""
+        self._count = itertools.count(1)
+        self._pid = 0
+        self._used_at = 0.0
+
+    def next(self) -> str:
+        pid, now = os.getpid(), time.time()  # only the wall clock includes the time spent in a snapshot
+        if pid != self._pid or abs(now - self._used_at) >= _KEY_PAUSE_SECONDS:
+            self._prefix = secrets.token_hex(12)
+        self._pid, self._used_at = pid, now  # last, so that no other thread accepts the old prefix
+        return f"#{self._prefix}-{next(self._count):x}"
 
 
 class Requests:
-    """Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of keys in one
-    row."""
+    """Builds requests."""
 
     def __init__(self, inject: Callable[[dict[str, str]], None] | None) -> None:
         self._inject = inject
-        self._origin = secrets.token_hex(6)
-        self._count = itertools.count(1)
+        self._keys = _KeyGenerator()
 
     def build(self, subject: str, body: bytes | str, options: PublishOptions) -> PublishRequest:
         require_known(options, PublishOptions.__optional_keys__)
@@ -52,7 +63,7 @@ class Requests:
         return PublishRequest(
             subject=subject,
             body=body.encode() if isinstance(body, str) else body,
-            idempotency_key=key or f"#{_process}{self._origin}-{next(self._count):x}",
+            idempotency_key=key or self._keys.next(),
             headers=headers,
             expirationSeconds=math.ceil(seconds),
             expected_last_id=options.get("expected_last_id"),

@@ -15,6 +15,7 @@ import pytest
 from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSettings, Start
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServicer_to_server
+from raftbroker.requests import Requests
 
 NOBODY = ["127.0.0.1:1"]
 
@@ -171,3 +172,53 @@ def test_detects_a_head_below_the_position() -> None:
     assert resumed.is_beyond(broker.MessageResponse(progress={"head_id": 4}))
     assert not resumed.is_beyond(broker.MessageResponse(progress={"head_id": 5}))
     assert not Start.id(9).is_beyond(broker.MessageResponse(progress={"head_id": 4}))
+
+
+def run_in_forked_children(before: str, in_child: str) -> list[str]:
+    """Forks twice without running Python's hooks, as uWSGI does, and returns the children's results or errors."""
+    program = f"""
+import ctypes, os, signal, raftbroker, raftbroker.requests
+{before}
+for _ in range(2):
+    if ctypes.PyDLL(None).fork() == 0:
+        signal.alarm(20)
+        try:
+            print({in_child}, flush=True)
+        except RuntimeError as error:
+            print(error, flush=True)
+        os._exit(0)
+    os.wait()
+"""
+    return subprocess.check_output([sys.executable, "-c", program], text=True, timeout=60).splitlines()
+
+
+def test_forked_children_generate_different_keys() -> None:
+    """Regression test: uWSGI's workers shared their keys, so nodes dropped their messages as duplicates."""
+    key = "requests.build('a', '', {}).idempotency_key"
+
+    first, second = run_in_forked_children(f"requests = raftbroker.requests.Requests(None); {key}", key)
+
+    assert first != second
+
+
+def test_call_fails_instead_of_hanging_if_a_fork_has_lost_the_event_loop() -> None:
+    start_loop = "import asyncio; raftbroker.background.BACKGROUND.wait(lambda: asyncio.sleep(0))"
+    # A thread that waits for the GIL during the fork would block the child, unless no switch is ever requested.
+    before = f"import sys; sys.setswitchinterval(60); {start_loop}"
+
+    errors = run_in_forked_children(before, f"raftbroker.BlockingClient({NOBODY}).publish('a', '')")
+
+    assert ["--lazy-apps" in error for error in errors] == [True, True]
+
+
+@pytest.mark.parametrize(("jump", "continues"), [(0.9, True), (1, False), (-1, False)])
+def test_keys_continue_unless_the_clock_jumps(monkeypatch: pytest.MonkeyPatch, jump: float, continues: bool) -> None:
+    """Regression test: all processes restored from one snapshot generated the same keys."""
+    requests = Requests(None)
+    monkeypatch.setattr(time, "time", lambda: 100)
+    before = requests.build("a", "", {}).idempotency_key
+
+    monkeypatch.setattr(time, "time", lambda: 100 + jump)
+    after = requests.build("a", "", {}).idempotency_key
+
+    assert (before[:-1] == after[:-1]) == continues

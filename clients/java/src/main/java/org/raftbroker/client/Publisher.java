@@ -2,6 +2,7 @@ package org.raftbroker.client;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -41,7 +42,7 @@ public final class Publisher implements AutoCloseable {
   private final Callbacks callbacks;
   private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
-  private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
+  private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator(InstantSource.system());
   private final UnreadFailures failures = new UnreadFailures();
 
   // The futures returned to callers that may still be incomplete. Guarded by this.
