@@ -70,6 +70,7 @@ final class ShardStateMachine extends BaseStateMachine {
   private final ApplyListener listener;
   private volatile boolean stopped; // set after a failure or on close
   private boolean hasOwnCommitSignal; // confined to the apply thread
+  private boolean skipsEntries; // confined to the apply thread
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
 
   // Written on the apply thread, read by the thread that decides when to take a snapshot.
@@ -250,6 +251,9 @@ final class ShardStateMachine extends BaseStateMachine {
 
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
+    if (skipsEntries) {
+      return CompletableFuture.completedFuture(Message.EMPTY);
+    }
     LogEntryProto logEntry = transaction.getLogEntry();
     isApplying = true;
     try {
@@ -261,7 +265,13 @@ final class ShardStateMachine extends BaseStateMachine {
       return CompletableFuture.completedFuture(reply);
     } catch (RuntimeException | Error e) {
       fail("log entry " + logEntry.getIndex() + " cannot be applied", e);
-      throw e;
+      if (replica.group.exists() && !replica.group.isClosed()) {
+        throw e; // makes Ratis close the group
+      }
+      // Ratis is already closing the group. It waits for this thread to pass all committed entries,
+      // which would never happen after an exception. The log keeps the skipped entries.
+      skipsEntries = true;
+      return CompletableFuture.failedFuture(e);
     } finally {
       isApplying = false;
     }
@@ -305,6 +315,9 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   @Override
   protected boolean updateLastAppliedTermIndex(TermIndex applied) {
+    if (skipsEntries) {
+      return false;
+    }
     boolean isNew = super.updateLastAppliedTermIndex(applied);
     replica.progress.reached(applied.getIndex());
     return isNew;

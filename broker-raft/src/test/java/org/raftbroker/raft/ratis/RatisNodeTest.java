@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -138,6 +139,39 @@ class RatisNodeTest {
       for (Thread reader : readers) {
         reader.join();
       }
+    }
+  }
+
+  /**
+   * Regression test: Ratis waited forever for an apply thread that failed after the shutdown had
+   * begun, for example on an entry of a newer version.
+   */
+  @Test
+  void stopsEvenIfAPendingEntryCannotBeApplied() throws Exception {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
+      ThreeReplicas.Node node = cluster.node("n3");
+      RatisReplica replica = node.ratis.replicas.get(0);
+      var stop =
+          new FutureTask<>(
+              () -> {
+                cluster.stop(node.id);
+                return node.id;
+              });
+      node.applying.lock();
+      try {
+        var unused =
+            cluster.node("n1").shard(0).publish(List.of(ThreeReplicas.message(ORDERS, "a")));
+        await().atMost(ThreeReplicas.TIMEOUT).until(node.applying::hasQueuedThreads);
+
+        new Thread(stop, "stop-" + node.id).start();
+        await().atMost(ThreeReplicas.TIMEOUT).until(replica.group::isClosed);
+        node.failsToApply = true;
+      } finally {
+        node.applying.unlock();
+      }
+
+      assertThat(stop).succeedsWithin(ThreeReplicas.TIMEOUT);
+      assertThat(replica.problem()).contains("cannot be applied");
     }
   }
 

@@ -250,6 +250,8 @@ final class ThreeReplicas implements AutoCloseable {
     /** Tests hold this lock to block the node's replicas from applying entries. */
     final ReentrantLock applying = new ReentrantLock();
 
+    volatile boolean failsToApply;
+
     Node(String id) throws IOException {
       this.id = id;
       Path directory = root.resolve(id);
@@ -350,6 +352,9 @@ final class ThreeReplicas implements AutoCloseable {
     public void onApplied(int shard, List<StoredMessage> messages) {
       applying.lock();
       try {
+        if (failsToApply) {
+          throw new IllegalStateException("injected failure");
+        }
         messages.forEach(message -> appliedIds.add(message.id()));
       } finally {
         applying.unlock();
