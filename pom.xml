@@ -19,6 +19,7 @@
   <modules>
     <module>proto</module>
     <module>proto/internal</module>
+    <module>testing/launcher</module>
     <module>testing/servers/cassandra</module>
     <module>testing/servers</module>
     <module>broker-model</module>
@@ -40,10 +41,8 @@
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
     <revision>1.4.0-SNAPSHOT</revision>
-    <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
-    <tests.tags>!fuzz</tests.tags>
-    <!-- Test JVMs per module. On two cores, a second JVM's cluster starves the first until its nodes time out. -->
-    <tests.forks>1</tests.forks>
+    <!-- Which tests Maven runs, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
+    <tests.tags>!(slow | fuzz)</tests.tags>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
     <!-- A JVM prints these variables at startup, and they may select a second garbage collector. -->
@@ -521,8 +520,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.1</version>
         <configuration>
-          <argLine>@{argLine} -Xmx1g -XX:+UseSerialGC ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
-          <forkCount>${tests.forks}</forkCount>
+          <argLine>@{argLine} "@${maven.multiModuleProjectDirectory}/testing/jvm.options" ${tests.java.options}</argLine>
           <groups>${tests.tags}</groups>
           <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>
           <trimStackTrace>false</trimStackTrace>
@@ -594,7 +592,6 @@
       <id>lint</id>
       <properties>
         <assembly.skipAssembly>true</assembly.skipAssembly>
-        <exec.skip>true</exec.skip>
       </properties>
       <build>
         <!-- A separate directory, so that the compiler does not skip classes that another build left unchecked. -->
@@ -746,6 +743,31 @@
       </build>
     </profile>
     <profile>
+      <!-- Writes the class paths with which ./test runs the tests. -->
+      <id>test-classpath</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>test-classpath</id>
+                <goals>
+                  <goal>build-classpath</goal>
+                </goals>
+                <phase>package</phase>
+                <configuration>
+                  <excludeTypes>pom</excludeTypes>
+                  <outputFile>${project.build.directory}/test.classpath</outputFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- A plugin that is only skipped is still downloaded, with its libraries. -->
       <id>no-tests</id>
       <activation>
@@ -772,7 +794,7 @@
       <!-- Writes a report of each module's own tests to its target/site/jacoco. -->
       <id>coverage</id>
       <properties>
-        <tests.tags>!(system | fuzz)</tests.tags>
+        <tests.tags>!(system | slow | fuzz)</tests.tags>
       </properties>
       <build>
         <plugins>

@@ -25,6 +25,7 @@ COPY LICENSE NOTICE ./
 # Not built here, but Maven reads the POM of every module.
 COPY clients/junit/pom.xml clients/junit/
 COPY clients/spring/pom.xml clients/spring/
+COPY testing/launcher/pom.xml testing/launcher/
 COPY testing/servers/pom.xml testing/servers/
 COPY testing/servers/cassandra/pom.xml testing/servers/cassandra/
 COPY testing/simulation/pom.xml testing/simulation/

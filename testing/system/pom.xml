@@ -246,24 +246,6 @@
         </configuration>
       </plugin>
       <plugin>
-        <!-- These tests start many nodes, so create the CDS archive. The first tests do not wait for it. -->
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
-        <version>3.5.0</version>
-        <executions>
-          <execution>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <phase>pre-integration-test</phase>
-            <configuration>
-              <executable>${project.basedir}/../../bin/archive-classes</executable>
-              <async>true</async>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
         <!-- These tests start real processes, so they run after `package` has built the programs. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
@@ -273,7 +255,7 @@
             <include>**/*Test.java</include>
           </includes>
           <groups>system &amp; (${tests.tags})</groups>
-          <argLine>-Xmx1500m ${tests.java.options} -Djava.util.logging.config.file=/dev/null</argLine>
+          <argLine>"@${maven.multiModuleProjectDirectory}/testing/jvm.options" ${tests.java.options}</argLine>
           <environmentVariables>
             <!-- JVM options for the nodes. -->
             <BROKER_JAVA_OPTS>${tests.java.options}</BROKER_JAVA_OPTS>

@@ -25,14 +25,13 @@ import org.slf4j.LoggerFactory;
  */
 final class BackgroundTaskTest {
   private final Logger logger = (Logger) LoggerFactory.getLogger(BackgroundTask.class);
-  private final Thread testThread = Thread.currentThread();
+
   private final List<Level> logged = new ArrayList<>();
   private final AppenderBase<ILoggingEvent> appender =
       new AppenderBase<>() {
         @Override
         protected void append(ILoggingEvent event) {
-          if (testThread.equals(Thread.currentThread())
-              && event.getLevel().isGreaterOrEqual(Level.WARN)) {
+          if (event.getLevel().isGreaterOrEqual(Level.WARN)) {
             logged.add(event.getLevel());
           }
         }

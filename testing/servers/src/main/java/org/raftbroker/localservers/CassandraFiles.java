@@ -1,6 +1,7 @@
 package org.raftbroker.localservers;
 
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +15,7 @@ import java.util.stream.Collectors;
  */
 final class CassandraFiles {
   private static final int HEAP_MEBIBYTES = 512;
+  private static final String QUICK_JIT = "-XX:TieredStopAtLevel=1";
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
@@ -97,10 +99,14 @@ final class CassandraFiles {
     all.add("-Dlogback.configurationFile=" + logback);
     // A killed JVM does not delete the native libraries that it extracted.
     all.add("-Djava.io.tmpdir=" + settings.directory());
-    if (ring.size() > 1) {
-      // Halve the startup CPU time, because several nodes share the machine.
-      all.add("-XX:TieredStopAtLevel=1");
+    if (ring.size() > 1
+        || ManagementFactory.getRuntimeMXBean().getInputArguments().contains(QUICK_JIT)) {
+      // Halve the startup CPU time, because several nodes share the machine, or the caller is a
+      // test.
+      all.add(QUICK_JIT);
       all.add("-XX:+UseSerialGC");
+      all.add("-XX:+UnlockDiagnosticVMOptions");
+      all.add("-XX:-BytecodeVerificationRemote");
     }
     // Skip the gossip wait, which is unnecessary when all nodes are seeds with fixed tokens.
     all.add("-Dcassandra.skip_wait_for_gossip_to_settle=0");

@@ -7,9 +7,11 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
@@ -29,6 +31,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
  */
 @Tag("system")
 @Order(1)
+@Timeout(value = 8, unit = TimeUnit.MINUTES)
 class EndToEndTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final String SUBJECT = "orders";

@@ -1,0 +1,4 @@
+@NullMarked
+package org.raftbroker.testlauncher;
+
+import org.jspecify.annotations.NullMarked;
