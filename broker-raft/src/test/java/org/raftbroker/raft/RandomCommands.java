@@ -111,19 +111,22 @@ public final class RandomCommands {
 
   private AppendBatch append() {
     List<NewMessage> messages = new ArrayList<>();
-    for (int left = random.nextInt(5); left > 0; left--) {
-      messages.add(message());
+    // The store writes 16 or more messages of a single subject differently.
+    Subject only = random.nextInt(16) == 0 ? subject() : null;
+    for (int left = only == null ? random.nextInt(5) : random.nextInt(14, 24); left > 0; left--) {
+      messages.add(message(only == null ? subject() : only));
     }
     return new AppendBatch(messages);
   }
 
-  private NewMessage message() {
-    byte[] body = new byte[random.nextInt(30)];
+  private NewMessage message(Subject subject) {
+    // Frames go to the message log from 256 bytes, or from 1 KiB with a group or an archive.
+    byte[] body = new byte[random.nextInt(random.nextInt(3) == 0 ? 1_500 : 30)];
     random.nextBytes(body);
     // Use lifetimes of both seconds and minutes, because the tests advance their clocks by both.
     int expirationSeconds = random.nextInt(3) == 0 ? 1 + random.nextInt(100) : 0;
     return new NewMessage(
-        subject(), ByteString.copyFrom(body), expirationSeconds, headers(), idempotency());
+        subject, ByteString.copyFrom(body), expirationSeconds, headers(), idempotency());
   }
 
   private Map<String, String> headers() {

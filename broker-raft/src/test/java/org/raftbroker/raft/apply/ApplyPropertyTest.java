@@ -9,9 +9,11 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
@@ -38,6 +40,7 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
+import org.raftbroker.storage.rocksdb.StoreRows;
 
 /**
  * Checks that a replica matches the state and responses that the {@link ShardModel} predicts, for
@@ -45,12 +48,13 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
  * may arrive twice, early or late, and clocks may jump.
  */
 final class ApplyPropertyTest {
-  private static final int SEEDS = Integer.getInteger("tests.seeds", 60);
+  private static final int SEEDS = Boolean.getBoolean("tests.thorough") ? 500 : 60;
 
   @TempDir(factory = InMemory.class)
   Path directory;
 
   private final AtomicInteger directories = new AtomicInteger();
+  private final Set<Boolean> tieredWithMessageLog = new HashSet<>();
 
   @Test
   void randomInterleavingsMatchReferenceModel() {
@@ -58,6 +62,10 @@ final class ApplyPropertyTest {
       RandomCommands.forEachSeed(
           SEEDS, random -> check(stores, FeatureLevel.supported(), random, Applier::apply));
     }
+
+    assertThat(tieredWithMessageLog)
+        .as("the message log is used with and without an archive")
+        .containsOnly(true, false);
   }
 
   @ParameterizedTest
@@ -247,6 +255,9 @@ final class ApplyPropertyTest {
         }
       }
       model.assertHeldBy(store, RandomCommands.SUBJECTS);
+      if (StoreRows.usesMessageLog(store)) {
+        tieredWithMessageLog.add(model.isTiered());
+      }
     } finally {
       store.close();
     }

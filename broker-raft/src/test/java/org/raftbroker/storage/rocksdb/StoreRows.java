@@ -35,6 +35,11 @@ public final class StoreRows {
     return lines;
   }
 
+  /** Returns whether the store's message log has a frame. */
+  public static boolean usesMessageLog(RocksShardStore store) {
+    return of(store).stream().anyMatch(row -> row.charAt(0) == Rows.FRAME);
+  }
+
   /** Returns all kinds of rows that {@link Rows} declares. */
   public static Set<Character> kinds() throws IllegalAccessException {
     Set<Character> kinds = new TreeSet<>();

@@ -38,6 +38,7 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
@@ -46,6 +47,8 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.ratis.RatisLogFormat;
 import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
@@ -73,6 +76,9 @@ final class RecoveryPropertyTest {
           0,
           Progress.NONE);
   private static final long STEP_MILLIS = 5_000;
+
+  /** Makes a frame large enough for the message log. */
+  private static final String PADDING = " ".repeat(1_024);
 
   private enum Age {
     ABSENT,
@@ -140,6 +146,7 @@ final class RecoveryPropertyTest {
     private MemoryArchive archive = new MemoryArchive(ARCHIVE_ID, this::millis);
     private TieredNode node;
     private boolean isStalledSinceCopy;
+    private boolean usesMessageLog;
 
     Run(long seed) throws IOException {
       random = new SplittableRandom(seed);
@@ -175,6 +182,7 @@ final class RecoveryPropertyTest {
           recover(copySources(), disaster == 0);
         }
         work(0);
+        assertThat(usesMessageLog).as("the message log is used").isTrue();
       } catch (AssertionError | RuntimeException | IOException e) {
         throw new AssertionError(e.getMessage() + " after " + story, e);
       } finally {
@@ -245,8 +253,12 @@ final class RecoveryPropertyTest {
 
     private void publish(Subject subject, @Nullable Message cause) {
       long millis = nowMillis.addAndGet(random.nextInt(3));
-      String body = "m" + published.size();
+      String body = "m" + published.size() + (published.size() % 2 == 0 ? "" : PADDING);
+      ShardReader store = node.of(subject).store().reader();
+      JournalPosition start = store.journalEnd();
       var message = new Message(subject, append(subject, body), body, millis, cause);
+      JournalPage page = store.journal(start, SubjectPattern.of(">"), store.split().range(), 1);
+      usesMessageLog |= page != null && !store.prefetch(page.ranges()).isEmpty();
       assertThat(
               published.stream().filter(old -> old.subject.equals(subject) && old.id == message.id))
           .as("messages with the same ID")

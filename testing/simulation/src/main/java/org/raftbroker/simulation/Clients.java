@@ -33,6 +33,9 @@ final class Clients {
   /** The subject prefix covered by the retention policy, if this simulation has a policy. */
   static final String CLEANED = "a.";
 
+  /** Below, between and above the sizes from which frames go to the message log. */
+  private static final List<Integer> PADDING_BYTES = List.of(0, 0, 300, 1_100);
+
   private final Cluster cluster;
   private final World world;
   private final SimulatedProcess operator;
@@ -112,6 +115,9 @@ final class Clients {
         receiver.process.main.schedule(world.between(0, 15_000), receiver::poll);
       }
     }
+    if (world.chance(0.6)) {
+      operator.main.schedule(world.between(0, 15_000), this::publishRun);
+    }
     if (world.chance(0.05)) {
       operator.main.schedule(
           world.between(0, 10_000),
@@ -149,6 +155,24 @@ final class Clients {
     }
   }
 
+  /** Publishes one batch to a subject that a subscriber reads, and sometimes purges the batch. */
+  private void publishRun() {
+    Subject subject = new Subject(world.chance(0.5) ? "a.0" : "b.0");
+    List<NewMessage> run =
+        Stream.generate(() -> message(subject.name(), Duration.ZERO))
+            .limit(DataPath.RUN_MESSAGES + world.random.nextLong(-2, 8))
+            .toList();
+    var unused =
+        cluster
+            .call(operator, engine -> engine.shards.of(subject).publish(run))
+            .thenAccept(
+                outcome -> {
+                  if (world.chance(0.5)) {
+                    operator.main.execute(() -> purge(subject.name(), outcome.id(run.size() - 1)));
+                  }
+                });
+  }
+
   void publishNow(int count) {
     publish(
         Stream.generate(
@@ -176,7 +200,7 @@ final class Clients {
   private NewMessage message(String subject, String kind, int expirationSeconds, Duration delay) {
     return new NewMessage(
         new Subject(subject),
-        ByteString.copyFromUtf8(kind + ++published),
+        ByteString.copyFromUtf8(kind + ++published + " ".repeat(world.anyOf(PADDING_BYTES))),
         expirationSeconds,
         Map.of(),
         null,
@@ -246,14 +270,17 @@ final class Clients {
     List<String> known = cluster.checker.subjects();
     if (!known.isEmpty()) {
       String subject = world.anyOf(known);
-      long upToId = world.random.nextLong(cluster.checker.head(subject) + 1);
-      world.trace("purge", subject, upToId);
-      cluster.checker.purging(subject, upToId);
-      var unused =
-          cluster.call(
-              operator,
-              engine -> engine.shards.of(new Subject(subject)).purge(new Subject(subject), upToId));
+      purge(subject, world.random.nextLong(cluster.checker.head(subject) + 1));
     }
+  }
+
+  private void purge(String subject, long upToId) {
+    world.trace("purge", subject, upToId);
+    cluster.checker.purging(subject, upToId);
+    var unused =
+        cluster.call(
+            operator,
+            engine -> engine.shards.of(new Subject(subject)).purge(new Subject(subject), upToId));
   }
 
   void reserveIds() {

@@ -1,5 +1,6 @@
 package org.raftbroker.simulation;
 
+import java.util.List;
 import java.util.function.Consumer;
 import org.raftbroker.simulation.control.ControlPlaneSimulation;
 
@@ -17,9 +18,17 @@ enum Plane {
     try (ErrorLog log = new ErrorLog()) {
       new ControlPlaneSimulation(world).run();
       Violation.unless(log.errors.isEmpty(), "an error is logged", log.errors);
-      return new Simulation.Result(seed, world.digest(), null);
+      return world.result(null);
     } catch (Violation | RuntimeException e) {
-      return new Simulation.Result(seed, world.digest(), e);
+      return world.result(e);
     }
+  }
+
+  /**
+   * Returns the paths that the tests' seeds must take, so that no part of the simulation silently
+   * stops running.
+   */
+  List<Enum<?>> paths() {
+    return this == DATA ? List.<Enum<?>>of(DataPath.values()) : ControlPlaneSimulation.paths();
   }
 }

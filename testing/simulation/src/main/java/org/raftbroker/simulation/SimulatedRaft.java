@@ -34,6 +34,7 @@ import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.NotServedException;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -286,10 +287,12 @@ final class SimulatedRaft {
           makeChild(own, committed.get(done), split.range().child().number());
         }
         Applied applied = Applier.apply(own.view(), committed.get(done));
+        JournalPosition start = own.reader().journalEnd();
         own.write(applied.changes());
         if (done == outcomes.size()) {
           outcomes.add(applied.outcomes());
           checker.committed(shard, range, applied.changes());
+          DataPath.takenBy(applied.changes(), own.reader(), start).forEach(world::cover);
         }
         Violation.unless(
             outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);

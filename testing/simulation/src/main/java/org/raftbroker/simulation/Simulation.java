@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -49,9 +50,11 @@ final class Simulation {
   /**
    * The result of a seed.
    *
+   * @param digest the SHA-256 of the trace
+   * @param paths the {@link Plane#paths} that the seed took
    * @param failure the failure, or null if every guarantee held
    */
-  record Result(long seed, String digest, @Nullable Throwable failure) {}
+  record Result(long seed, String digest, Set<Enum<?>> paths, @Nullable Throwable failure) {}
 
   private final World world;
   private final Cluster cluster;
@@ -76,7 +79,7 @@ final class Simulation {
       } catch (Violation | RuntimeException e) {
         failure = e;
       }
-      return new Result(seed, world.digest(), failure);
+      return world.result(failure);
     }
   }
 

@@ -6,14 +6,17 @@ import static java.time.Duration.ofMillis;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A simulation's clock, random source and trace. Runs events in time order. */
 public final class World {
@@ -22,9 +25,11 @@ public final class World {
 
   public final Random random;
 
+  private final long seed;
   private final Consumer<String> trace;
   private final MessageDigest digest;
   private final Queue<Event> events = new PriorityQueue<>();
+  private final Set<Enum<?>> paths = new HashSet<>();
   private long nanos;
   private long sequence;
 
@@ -40,6 +45,7 @@ public final class World {
   World(long seed, Consumer<String> trace) {
     // Scramble the seed, because Random's first outputs are similar for adjacent seeds.
     this.random = new Random(new java.util.SplittableRandom(seed).nextLong());
+    this.seed = seed;
     this.trace = trace;
     try {
       this.digest = MessageDigest.getInstance("SHA-256");
@@ -125,8 +131,14 @@ public final class World {
     trace.accept(text);
   }
 
-  /** Ends the trace, and returns its SHA-256. */
-  String digest() {
-    return HexFormat.of().formatHex(digest.digest());
+  /** Records that this seed has taken one of the {@link Plane#paths}. */
+  public void cover(Enum<?> path) {
+    paths.add(path);
+  }
+
+  /** Ends the simulation. */
+  Simulation.Result result(@Nullable Throwable failure) {
+    return new Simulation.Result(
+        seed, HexFormat.of().formatHex(digest.digest()), Set.copyOf(paths), failure);
   }
 }

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
@@ -36,78 +37,96 @@ final class PlantedBugsTest {
         MEMBERSHIP,
         "return scaledAway.stream()",
         "return reportedById.keySet().stream().filter(id -> reportedById.get(id) == Presence.LEFT)",
-        "gossip removes a member"),
+        "gossip removes a member",
+        1),
     DRAIN_LOWERS_REDUNDANCY(
         CLUSTER + "metadata/ClusterMap",
         "Math.max(placement.size(), replicas())",
         "placement.size()",
-        "drops below its replication factor"),
+        "drops below its replication factor",
+        1),
     SILENT_UNDER_REPLICATION(
         CLUSTER + "health/NodeHealth",
         "serving.size() < map.replicas()",
         "false",
-        "an under-replicated cluster reports no problem"),
+        "an under-replicated cluster reports no problem",
+        1),
     ONLY_THE_MAP_HAS_ADDRESSES(
         CLUSTER + "address/AddressEntry",
         "verified != null ? verified :",
         "mapped != null ? mapped : verified != null ? verified :",
-        "does not converge"),
+        "does not converge",
+        1),
     DISK_IS_NOT_VERIFIED(
         CLUSTER + "address/AddressEntry",
         "!hasExpectedDisk(responder)",
         "false",
-        "a stranger is taken for a member"),
+        "a stranger is taken for a member",
+        1),
     LEADERSHIP_WITHOUT_CONTACT(
         DRIVERS + "LeadershipDriver",
         "isCandidate && hasContact",
         "isCandidate",
-        "a node that is cut off"),
+        "a node that is cut off",
+        1),
     QUORUM_OF_THE_PLACEMENT(
         CLUSTER + "health/ClusterHealth",
         "voters = shard.voters()",
         "voters = shard.wanted()",
-        "a quorum is reported as lost"),
+        "a quorum is reported as lost",
+        1),
 
     EARLY_VOTER_REMOVAL(
         CLUSTER + "leadership/ShardHealth",
         "!report.isCatchingUp()",
         "true",
-        "before its replacement has caught up"),
-    DELETION_WITHOUT_A_LEADER(REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted"),
+        "before its replacement has caught up",
+        1),
+    DELETION_WITHOUT_A_LEADER(
+        REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted", 1),
     DEPOSED_LEADER_IS_TRUSTED(
-        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log"),
-    UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit"),
+        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log", 1),
+    UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit", 1),
     SILENT_WAIT_FOR_SPACE(
         REPLICAS,
         "throw new TimeoutException(blocked.reason());",
         "",
-        "a stuck cluster reports no problem"),
+        "a stuck cluster reports no problem",
+        1),
     BOOTSTRAP_IGNORES_LATER_MEMBERS(
-        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs"),
+        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs", 1),
     SPLIT_DURING_A_MOVE(
         CLUSTER + "split/SplitController",
         ".equals(Set.copyOf(placement))",
         ".containsAll(placement)",
-        "a shard splits while it moves"),
+        "a shard splits while it moves",
+        1),
     FINALIZATION_BY_ONE_MEMBER(
-        CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member"),
+        CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member", 1),
     CLOCK_JUMP_IS_ADOPTED(
         CLUSTER + "clock/ClusterTime",
         "step <= SMALL_STEP.toMillis()",
         "true",
-        "follows a wrong clock"),
+        "follows a wrong clock",
+        1),
     NO_LEADERSHIP_REQUEST(
-        CLUSTER + "leadership/LeadershipController", "&& keepsUp", "&& false", "does not converge"),
+        CLUSTER + "leadership/LeadershipController",
+        "&& keepsUp",
+        "&& false",
+        "does not converge",
+        1),
     NO_WAIT_FOR_WORKERS(
         DISPATCH + "Sessions",
         "return awaited.isEmpty();",
         "return true;",
-        "two workers hold the same"),
+        "two workers hold the same",
+        1),
     WORKERS_RELY_FOR_TOO_LONG(
         DISPATCH + "LeaderTerm",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
-        "two workers hold the same"),
+        "two workers hold the same",
+        1),
     SETTLED_LEASES_ARE_NOT_STATED(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
         "OUTCOMES.contains(settlement.getAction())",
@@ -115,95 +134,107 @@ final class PlantedBugsTest {
         "a planned election ends a lease",
         299),
     EVERY_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence"),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 1),
     NO_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever"),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever", 1),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
         "lowWatermark() - 1",
         "lowWatermark()",
-        "an unsettled message is removed"),
+        "an unsettled message is removed",
+        1),
     CONFIRMED_BEFORE_THE_COMMIT(
         DISPATCH + "SettleResults",
         "results = new SettleStatus[count];",
         "results = new SettleStatus[count]; all.complete(java.util.Collections.nCopies(count, SettleStatus.SETTLED));",
-        "a settled message returns|a failed attempt is forgotten"),
+        "a settled message returns|a failed attempt is forgotten",
+        1),
     A_RETRY_HAS_NO_NAME(
         "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
         "new Submission(origin, nextSequence++, command)",
         "new Submission(Submission.NO_ORIGIN, 0, command)",
-        "a publish is applied twice"),
+        "a publish is applied twice",
+        1),
     A_GAP_SKIPS_A_MESSAGE(
         DISPATCH + "BatchReader",
         "skip(queue, id, foundId - 1)",
         "skip(queue, id, foundId)",
-        "a message overtakes|work is not finished"),
+        "a message overtakes|work is not finished",
+        1),
     THE_WAIT_NEVER_ENDS(
-        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished"),
+        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished", 1),
     ONE_ATTEMPT(
         DISPATCH + "Leases",
         "lease.getAttempt() >= cursors.group().settings().getMaxAttempts()",
         "true",
-        "a dead letter has attempts left"),
-    NO_BACKOFF(DISPATCH + "Cursors", "group.backoffMillis(attempt)", "0", "a retry is early"),
+        "a dead letter has attempts left",
+        1),
+    NO_BACKOFF(DISPATCH + "Cursors", "group.backoffMillis(attempt)", "0", "a retry is early", 1),
     NO_PAUSE(
         DISPATCH + "GroupQueue",
         "!group().settings().getPaused() &&",
         "",
-        "a paused group continues"),
+        "a paused group continues",
+        1),
     TIMERS_ARE_NOT_READ(
         DISPATCH + "UnorderedQueue",
         "cursor.timers().nextDueMillis();",
         "Long.MAX_VALUE;",
-        "work is not finished"),
+        "work is not finished",
+        1),
     RETENTION_IGNORES_TIMERS(
         "broker-model/src/main/java/org/raftbroker/group/Cursor",
         "Math.min(firstId(), timers.firstId())",
         "firstId()",
-        "an unsettled message is removed"),
-    NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
+        "an unsettled message is removed",
+        1),
+    NO_STOP(
+        DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues", 1),
     SUBJECTS_HAVE_NO_LIMIT(
-        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects"),
+        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects", 1),
     A_NEW_SHARD_DOES_NOT_WAIT(
         "broker-raft/src/main/java/org/raftbroker/raft/SplitHandOff",
         "child.awaitsParent = true;",
         "",
-        "a publish overtakes"),
+        "a publish overtakes",
+        1),
     A_PATTERN_MISSES_A_SPLIT(
         "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternSubscription",
         "range(range.number()).equals(range)",
         "true",
-        "a subscription goes back"),
+        "a subscription goes back",
+        1),
     LEASES_STAY_AT_THE_PARENT(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
         "batch.stream().filter(child::owns).forEach(child::hold);",
         "",
-        "two workers hold the same"),
+        "two workers hold the same",
+        1),
     FOREIGN_WORK_COUNTS(
         "broker-raft/src/main/java/org/raftbroker/raft/apply/SplitRules",
         "groups.counts(group).backlog -= state.backlog(cursor);",
         "",
-        "work is not finished"),
+        "work is not finished",
+        1),
     A_LOST_ROW_COUNTS_AS_EXPIRED(
         "broker-raft/src/main/java/org/raftbroker/raft/ArchiveReads",
         "lost.isEmpty()",
         "true",
-        "a message overtakes|a subscription has a gap"),
-    CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed");
+        "a message overtakes|a subscription has a gap",
+        1),
+    CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;
     private final String right;
     private final String wrong;
     private final String failure;
-    private final long firstSeed;
+    private final long seed;
 
-    Bug(String source, String right, String wrong, String failure) {
-      this(source, right, wrong, failure, 1);
-    }
-
-    /** Starts the search at a seed that has found a rare bug before, to save time. */
-    Bug(String source, String right, String wrong, String failure, long firstSeed) {
-      this.firstSeed = firstSeed;
+    /**
+     * The seed is the last one known to detect the bug. It is tried first, which saves a search.
+     */
+    Bug(String source, String right, String wrong, String failure, long seed) {
+      this.seed = seed;
       this.source = source;
       this.right = right;
       this.wrong = wrong;
@@ -224,7 +255,7 @@ final class PlantedBugsTest {
             .newInstance(
                 Stream.of(CLUSTER, DRIVERS, MEMBERSHIP).anyMatch(bug.source::startsWith),
                 bug.failure,
-                bug.firstSeed);
+                bug.seed);
 
     assertThat(String.valueOf(((Supplier<?>) search).get())).containsPattern(bug.failure);
   }
@@ -252,14 +283,18 @@ final class PlantedBugsTest {
   }
 
   /**
-   * Searches 1,000 seeds for the first failure that matches a pattern. A bug may break several
-   * rules, and any timing change can affect which violation occurs first.
+   * Tries the recorded seed and then 1,000 others, until a failure matches a pattern. Prints each
+   * failure with its seed. A bug may break several rules, and any timing change can affect which
+   * violation occurs first.
    */
-  public record FirstFailure(boolean isControl, String pattern, long firstSeed)
+  public record FirstFailure(boolean isControl, String pattern, long recordedSeed)
       implements Supplier<String> {
     @Override
     public String get() {
-      for (long seed = firstSeed; seed < firstSeed + 1_000; seed++) {
+      for (long seed :
+          LongStream.concat(LongStream.of(recordedSeed), LongStream.rangeClosed(1, 1_000))
+              .distinct()
+              .toArray()) {
         Throwable failure =
             (isControl ? Plane.CONTROL : Plane.DATA).run(seed, line -> {}).failure();
         if (failure != null) {

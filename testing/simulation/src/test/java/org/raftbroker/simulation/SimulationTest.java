@@ -3,6 +3,10 @@ package org.raftbroker.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -10,23 +14,34 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Runs seeded simulations. Replay a failed seed with {@code ./test --simulate [--control] SEED}.
  */
 final class SimulationTest {
-  private static final int SEEDS = Integer.getInteger("tests.seeds", 20);
-  private static final int REPEATED_SEEDS = Math.max(2, SEEDS / 25);
-
-  @ParameterizedTest
-  @EnumSource
-  void traceIsDeterminedByTheSeed(Plane plane) {
-    List<String> digests =
-        Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest).toList();
-
-    assertThat(Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest))
-        .isEqualTo(digests);
-    assertThat(digests).doesNotHaveDuplicates();
+  @Test
+  void dataPlaneKeepsItsGuaranteesOnEveryPath() {
+    assertThat(simulate(Plane.DATA, 8)).containsAll(Plane.DATA.paths());
   }
 
+  @Test
+  void controlPlaneKeepsItsGuarantees() {
+    simulate(Plane.CONTROL, 4);
+  }
+
+  @Tag("slow")
   @ParameterizedTest
   @EnumSource
-  void guaranteesHoldForAllSeeds(Plane plane) {
-    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS))).isEmpty();
+  void guaranteesHoldOnEveryPathWithMoreSeeds(Plane plane) {
+    assertThat(simulate(plane, 60)).containsAll(plane.paths());
+  }
+
+  /**
+   * Checks that the first seeds pass, and that a seed determines its trace. Returns the paths that
+   * they took.
+   */
+  private static Set<Enum<?>> simulate(Plane plane, int seeds) {
+    List<Simulation.Result> results = Simulate.run(plane, 1, seeds).toList();
+    int repeated = Math.max(1, seeds / 8);
+
+    assertThat(Simulate.failures(results.stream())).isEmpty();
+    assertThat(results).extracting(Simulation.Result::digest).doesNotHaveDuplicates();
+    assertThat(Simulate.run(plane, 1, repeated)).isEqualTo(results.subList(0, repeated));
+    return results.stream().flatMap(result -> result.paths().stream()).collect(Collectors.toSet());
   }
 }

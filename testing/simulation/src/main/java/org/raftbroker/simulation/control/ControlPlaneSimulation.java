@@ -9,6 +9,7 @@ import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.placement.ClusterChange;
 import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.cluster.placement.Rebalance;
+import org.raftbroker.cluster.replica.ReplicaAction;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.cluster.upgrade.Upgrade;
 import org.raftbroker.message.BrokerException;
@@ -80,6 +81,13 @@ public final class ControlPlaneSimulation {
     this.health = new HealthChecker(cluster);
   }
 
+  /** Returns all events that can be injected, and all local actions of a replica. */
+  public static List<Enum<?>> paths() {
+    return Stream.<Enum<?>>concat(
+            Stream.of(Event.values()), Stream.of(ReplicaAction.Local.values()))
+        .toList();
+  }
+
   /** Runs the simulation. Throws a {@link Violation} if an invariant does not hold. */
   public void run() {
     repeat(ModelCluster.TICK, cluster::tick);
@@ -144,6 +152,7 @@ public final class ControlPlaneSimulation {
   private void inject(Event event, ModelNode node) {
     int shard = world.random.nextInt(cluster.map.placements().size());
     world.trace(event, node.replica(shard));
+    world.cover(event);
     switch (event) {
       case CRASH -> crash(node);
       case PARTITION -> temporarily(() -> node.isIsolated = true, () -> node.isIsolated = false);

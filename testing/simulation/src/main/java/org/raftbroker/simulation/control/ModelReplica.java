@@ -340,6 +340,7 @@ final class ModelReplica implements ControlledReplica, Voters {
 
   @Override
   public void execute(Local action) {
+    world.cover(action);
     if (action != Local.WAIT) {
       world.trace(this, state, action);
       checkSafety(action);
