@@ -3,7 +3,6 @@ package org.raftbroker.systemtests.runner;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Random;
 
 /** Worker and database faults. Each method is a {@link Step.Action}. */
@@ -15,11 +14,11 @@ final class BackgroundFaults {
 
   private BackgroundFaults() {}
 
-  static boolean killWorker(Testbed testbed, Random random) throws IOException {
-    List<Workload.WithWorkers> queues = testbed.workloads(Workload.WithWorkers.class);
-    Workload.WithWorkers queue = queues.get(random.nextInt(queues.size()));
-    testbed.report.print("killing a worker of " + queue.name());
-    queue.replaceOldestWorker();
+  static boolean killWorker(Testbed testbed, Random unused) throws IOException {
+    for (Workload.WithWorkers queue : testbed.workloads(Workload.WithWorkers.class)) {
+      testbed.report.print("killing a worker of " + queue.name());
+      queue.replaceOldestWorker();
+    }
     return true;
   }
 

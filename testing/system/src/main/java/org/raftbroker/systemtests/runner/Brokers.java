@@ -7,6 +7,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,9 @@ final class Brokers {
   private static final int INITIAL_NODES = 3;
   private static final int SMALL_DISK_MIB = 1024;
   private static final Duration CALL_DEADLINE = Duration.ofSeconds(20);
+
+  /** The default shutdown.timeout, plus time for the JVM to exit. */
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(25);
 
   private final Testbed testbed;
   private final LocalCluster cluster;
@@ -142,9 +146,10 @@ final class Brokers {
     for (int n : all()) {
       BrokerProcess node = cluster.node(n);
       node.terminate();
-      int exitCode = node.awaitEnd(Wait.WAIT_LIMIT);
+      int exitCode = node.awaitEnd(STOP_TIMEOUT);
       testbed.report.require(
           exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
+      testbed.workloads(PublishWorkload.class).forEach(Run::awaitProgress);
       node.install(launcher);
       cluster.configure(n, yaml.apply(n));
       testbed.restart(n);
@@ -172,6 +177,23 @@ final class Brokers {
               && replicas.stream().noneMatch(Replica::getPruning);
         });
     cluster.awaitAllReplicas();
+  }
+
+  /** Waits until the nodes' replica counts, and their leader counts, differ by at most one. */
+  void awaitBalanced() {
+    Wait.until(
+        "the replicas and leaders are balanced",
+        () ->
+            isBalanced(replica -> true)
+                && isBalanced(replica -> replica.getRole() == Replica.Role.LEADER));
+  }
+
+  private boolean isBalanced(Predicate<Replica> counted) {
+    var counts =
+        all().stream()
+            .mapToLong(n -> cluster.replicas(n).stream().filter(counted).count())
+            .summaryStatistics();
+    return counts.getMax() - counts.getMin() <= 1;
   }
 
   void awaitArchived() {

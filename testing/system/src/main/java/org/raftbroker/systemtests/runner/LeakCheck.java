@@ -10,10 +10,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.scale.Usage;
 import org.raftbroker.systemtests.soak.Resource;
 import org.raftbroker.systemtests.soak.Samples;
 import org.raftbroker.systemtests.soak.SoakChart;
+import org.raftbroker.systemtests.soak.Usage;
 
 /** Samples the nodes' resource usage, and fails the run if usage grows. Not thread-safe. */
 final class LeakCheck {

@@ -46,6 +46,7 @@ enum Operation implements Step {
     testbed.report.print("adding a node");
     testbed.brokers().add();
     testbed.cluster().awaitSpreadOver(testbed.cluster().size());
+    testbed.brokers().awaitBalanced();
     return true;
   }
 

@@ -69,13 +69,17 @@ final class Run {
   static Map<String, Long> awaitProgress(Testbed testbed) {
     Map<String, Long> progress = new TreeMap<>();
     for (Workload workload : testbed.workloads()) {
-      long before = workload.progress();
-      Wait.until(
-          "the workload " + workload.name() + " advances",
-          () -> workload.isFinished() || workload.progress() > before);
+      awaitProgress(workload);
       progress.put(workload.name(), workload.progress());
     }
     return progress;
+  }
+
+  static void awaitProgress(Workload workload) {
+    long before = workload.progress();
+    Wait.until(
+        "the workload " + workload.name() + " advances",
+        () -> workload.isFinished() || workload.progress() > before);
   }
 
   private void verify(Testbed testbed) throws Exception {

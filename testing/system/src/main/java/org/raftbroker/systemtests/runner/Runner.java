@@ -31,6 +31,8 @@ import picocli.CommandLine.Spec;
       "Exit code: 0 passed, 1 failed, 2 invalid option, 3 this machine lacks a prerequisite."
     })
 public final class Runner implements Callable<Integer> {
+  static final int EXIT_MISSING_PREREQUISITE = 3;
+
   @Mixin private final Plan plan = new Plan();
   @Spec private CommandSpec command;
 
@@ -67,7 +69,7 @@ public final class Runner implements Callable<Integer> {
     Optional<String> missing = Testbed.missingPrerequisite(plan);
     if (missing.isPresent()) {
       System.err.println("cannot run: needs " + missing.get());
-      return 3;
+      return EXIT_MISSING_PREREQUISITE;
     }
     Path directory = Testbed.createDirectory();
     Report report = new Report(System.out);

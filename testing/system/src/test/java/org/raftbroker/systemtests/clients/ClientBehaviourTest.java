@@ -22,7 +22,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.condition.EnabledIf;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
@@ -41,20 +40,18 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.proto.admin.Tenant;
-import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Certificates;
 import org.raftbroker.systemtests.support.ClientDriver;
 import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.LossyProxy;
-import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
  * Tests each row of the feature table in {@code clients/README.md} against each installed client
- * package.
+ * package. {@link ClientFailoverTest} has the tests that kill nodes.
  */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1, settings = "groupCommit: {maxPendingBytes: 1MiB}")
@@ -71,8 +68,6 @@ class ClientBehaviourTest {
 
   @SuppressWarnings("NullAway.Init")
   private static ClientDriver client;
-
-  @RegisterExtension final OwnCluster own = new OwnCluster();
 
   private final String language;
   private LocalCluster cluster;
@@ -132,64 +127,6 @@ class ClientBehaviourTest {
     assertThat(message.getExpiresAtMillis() - message.getPublishedAtMillis()).isEqualTo(601_000);
   }
 
-  @Test
-  void streamsAndLeasesSurviveLeaderFailure() throws InterruptedException {
-    int count = 15_000; // exceeds every client's in-flight limit
-    int leader = cluster.leaderOf(0);
-    String[] leaderFirst = {
-      address(leader), address(leader % 3 + 1), address((leader + 1) % 3 + 1)
-    };
-    client.connect(leaderFirst);
-    client.subscribe(subject + ".a", 0);
-    createGroup(LONG_LEASE);
-    enqueue("a", "hold", "next");
-    try (ClientDriver worker = ClientDriver.start(language)) {
-      worker.connect(leaderFirst);
-      worker.subscribe(subject + ".*", 0);
-      worker.consume(group, 2);
-      worker.await("handling", 1);
-
-      client.send("stream", subject + ".a", count);
-      client.await("event PublishStream", 1);
-      cluster.node(leader).kill();
-
-      assertThat(client.response()).isEqualTo(String.join(",", numbered("%d", count)));
-      assertThat(client.printed("event PublishStream"))
-          .contains(address(leader) + " 0 false false");
-      assertThat(client.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
-      assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
-      assertThat(worker.await("received", count))
-          .as("of the pattern")
-          .isEqualTo(numbered("%1$d %1$d", count));
-      endHolding();
-      awaitBacklog(0);
-      assertThat(worker.printed("event Consume")).contains(address(leader) + " 0 false false");
-      assertThat(handled(worker, "a")).containsExactly("1 1", "2 1");
-    }
-  }
-
-  /** Regression test: unawaited publishes were reordered, and closing the client dropped them. */
-  @Test
-  void closeStoresUnawaitedPublishesInOrderAcrossALeaderKill() throws InterruptedException {
-    int count = 10_000;
-    int leader = cluster.leaderOf(0);
-    try (LossyProxy wire = new LossyProxy(cluster.node(leader).place().grpcPort())) {
-      wire.limitTo(50_000); // so that the leader dies before it has all messages
-      client.connect("127.0.0.1:" + wire.port(), address(leader % 3 + 1));
-
-      client.send("fire", subject, count);
-      client.send("close", "-");
-      assertStoredInOrder(subject, 1);
-      cluster.node(leader).kill();
-      wire.cut();
-
-      assertThat(client.response()).isEqualTo("ok");
-      assertThat(client.printed("event PublishStream " + address(leader % 3 + 1))).isNotEmpty();
-      assertThat(admin.subjects().describe(subject).join().getLastId()).isEqualTo(count);
-      assertStoredInOrder(subject, count);
-    }
-  }
-
   /** Regression test: later messages overtook rejected messages. */
   @Test
   void rateQuotaSlowsPublishesWithoutReorderingThem() throws InterruptedException {
@@ -243,29 +180,6 @@ class ClientBehaviourTest {
       assertThat(wire.transferredBytes()).isLessThan(240L << 20);
     }
     admin.subjects().delete(subject).join();
-  }
-
-  @Test
-  void rejectedFrameFailsOnlyItsOversizedMessage(@TempDir Path directory) {
-    var spec = new ClusterSpec(1, 1, "limits: {maxBodyBytes: 8KiB, maxBatchMessages: 20}");
-    String node = "127.0.0.1:" + own.start(spec, directory).node(1).place().grpcPort();
-    // Repeated, because the rejection of a client's first frame races with its next write.
-    for (int i = 0; i < 10; i++) {
-      client.connect(node);
-      assertThat(client.ask("fire", "tiny", 500)).isEqualTo("ok");
-    }
-
-    // These sizes exceed the limits of a body, a request and the transport.
-    for (int bytes : List.of(9 << 10, 3 << 20, 20 << 20)) {
-      client.send("start", "small", 10, 5_000);
-      client.send("start", "oversized", 1, bytes);
-    }
-    client.send("start", "small", 10, 5_000);
-
-    assertThat(client.await("finished small", 40)).containsOnly("true");
-    assertThat(client.await("finished oversized", 3)).containsOnly("false");
-    assertThat(client.publish("oversized", "a")).isEqualTo("1");
-    assertThat(client.ask("close", "-")).isEqualTo("ok");
   }
 
   @Test
@@ -844,8 +758,7 @@ class ClientBehaviourTest {
 
   private void assertStoredInOrder(String name, int count) throws InterruptedException {
     var all = SubscribeRequest.newBuilder().setSubject(name).setFromId(1).build();
-    int node = cluster.node(1).isRunning() ? 1 : 2;
-    try (var stored = Inbox.open(cluster.client(node), BrokerGrpc.getSubscribeMethod(), all)) {
+    try (var stored = Inbox.open(cluster.client(1), BrokerGrpc.getSubscribeMethod(), all)) {
       for (String body : numbered("%d", count)) {
         assertThat(stored.take().getBody().toStringUtf8()).isEqualTo(body);
       }

@@ -89,28 +89,26 @@ class PartitionTest {
     }
   }
 
-  /** Regression test: followers started elections while a large entry was still in transit. */
-  @Test
-  void replicatesAnEntryWhoseTransferOutlastsTheElectionTimeout() {
-    PrivateNetwork net = PrivateNetwork.create(3);
-    LocalCluster cluster = startBalanced(net);
-    int leader = cluster.leaderOf(0);
-    IntStream.rangeClosed(1, 3).forEach(net::throttle);
-
-    assertThat(cluster.client(leader).publish("large", "x".repeat(4_000_000))).isEqualTo(1);
-  }
-
   /**
-   * Regression test: the follower cancelled the transfer after a fixed timeout, and started over.
+   * Regression test: a follower cancelled its forwarded message after a fixed timeout and started
+   * over, and followers started elections while a large entry was still in transit.
    */
   @Test
-  void forwardsAMessageWhoseTransferOutlastsTheForwardTimeout() {
+  void transfersOutlastTheForwardAndElectionTimeouts() {
     PrivateNetwork net = PrivateNetwork.create(3);
-    LocalCluster cluster = startBalanced(net);
+    network = net;
+    List<NodePlace> places =
+        IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
+    LocalCluster cluster = own.startAt(places, new ClusterSpec(3, 1, ""), directory);
+    cluster.awaitSpreadOver(3);
     int leader = cluster.leaderOf(0);
-    net.throttle(leader);
+    String body = "x".repeat(4_000_000);
 
-    assertThat(cluster.client(leader % 3 + 1).publish("large", "x".repeat(4_000_000))).isEqualTo(1);
+    net.throttle(leader);
+    assertThat(cluster.client(leader % 3 + 1).publish("large", body)).isEqualTo(1);
+
+    IntStream.rangeClosed(1, 3).filter(n -> n != leader).forEach(net::throttle);
+    assertThat(cluster.client(leader).publish("large", body)).isEqualTo(2);
   }
 
   /**
@@ -162,15 +160,6 @@ class PartitionTest {
 
     assertThat(overlaps).hasValue(0);
     assertThat(started).as("the first worker keeps its batch").isSorted();
-  }
-
-  private LocalCluster startBalanced(PrivateNetwork net) {
-    network = net;
-    List<NodePlace> places =
-        IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
-    LocalCluster cluster = own.startAt(places, new ClusterSpec(3, 1, ""), directory);
-    cluster.awaitSpreadOver(3);
-    return cluster;
   }
 
   @AfterEach

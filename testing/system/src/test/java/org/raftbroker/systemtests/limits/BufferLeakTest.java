@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.scale.Usage;
+import org.raftbroker.systemtests.soak.Usage;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /** Runs a node with Netty's leak detector tracking every buffer, and expects no leaks. */

@@ -86,18 +86,11 @@ class RollingUpgradeTest {
   private int nextLevel;
 
   @Test
-  void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
-    startCluster(new ClusterSpec(3, 1, SMALL_LOG));
-
-    upgradeRollBackAndFinalize(reporter, () -> {});
-  }
-
-  @Test
   void upgradesAndRollsBackTwoShardsWithTheDatabaseTier(TestReporter reporter) throws Exception {
     try (DatabaseTier databases = DatabaseTier.start(directory)) {
       startCluster(new ClusterSpec(3, 2, SMALL_LOG + databases.settings()));
 
-      upgradeRollBackAndFinalize(reporter, this::evictMoreAndFetchAll);
+      upgradeRollBackAndFinalize(reporter);
     }
   }
 
@@ -108,6 +101,9 @@ class RollingUpgradeTest {
       ClusterSpec spec = new ClusterSpec(1, 2, databases.settings());
       startCluster(spec);
       brokerctl("groups create jobs --subjects 'jobs.>'");
+      for (int shard = 0; shard < cluster.shards(); shard++) {
+        cluster.client(1).publish(subjectIn(shard, "jobs"), "pending");
+      }
       evictMoreAndFetchAll();
       Path backup = directory.resolve("backup");
       Shell.run(
@@ -122,7 +118,8 @@ class RollingUpgradeTest {
                       + "restore: {from: '%s', fromDatabases: false}\n".formatted(backup)),
               directory.resolve("restored"));
 
-      assertThat(brokerctl("groups describe jobs")).contains("jobs.>");
+      assertThat(brokerctl("groups describe jobs"))
+          .contains("jobs.>", "backlog: " + cluster.shards());
       evictMoreAndFetchAll();
       brokerctl("cluster finalize --yes");
       evictMoreAndFetchAll();
@@ -165,10 +162,9 @@ class RollingUpgradeTest {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
 
-  private void upgradeRollBackAndFinalize(TestReporter reporter, Runnable inEachPhase)
-      throws Exception {
+  private void upgradeRollBackAndFinalize(TestReporter reporter) throws Exception {
     Path next = ServerProgram.launcher();
-    inEachPhase.run();
+    evictMoreAndFetchAll();
     // These settings add more entry types to the log that both versions must read.
     brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
     brokerctl("retention set 'orders.>' --remove-settled --yes");
@@ -186,7 +182,7 @@ class RollingUpgradeTest {
             .hasMessageContaining("not supported by n2, n3");
       }
       replace(next, 2, 3);
-      inEachPhase.run();
+      evictMoreAndFetchAll();
       if (nextLevel > oldLevel) {
         await().atMost(TIMEOUT).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
         assertThat(brokerctl("cluster"))
@@ -195,7 +191,7 @@ class RollingUpgradeTest {
 
       replaceAfterTheLogIsGone(1, old, client);
       replace(old, 2, 3);
-      inEachPhase.run();
+      evictMoreAndFetchAll();
       assertThat(brokerctl("cluster"))
           .contains("feature level " + oldLevel)
           .doesNotContain("rollback");
@@ -211,7 +207,7 @@ class RollingUpgradeTest {
         start(3, old);
       }
       await().atMost(TIMEOUT).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
-      inEachPhase.run();
+      evictMoreAndFetchAll();
 
       load.awaitAcknowledged(100, TIMEOUT);
       FinalChecks.verify(load, reporter);
@@ -275,10 +271,10 @@ class RollingUpgradeTest {
   private void assertEnds(BrokerProcess node, String how) {
     node.install(old);
     node.start();
-    // Covers the start, and a shutdown that only the watchdog ends if a replica reads a newer
-    // entry.
-    assertThat(node.awaitEnd(TIMEOUT.multipliedBy(2))).isEqualTo(1);
-    assertThat(node.log()).containsPattern(how + ".*" + tooOld());
+    assertThat(node.awaitEnd(TIMEOUT)).isEqualTo(1);
+    assertThat(node.log())
+        .containsPattern(how + ".*" + tooOld())
+        .doesNotContain("shutdown timed out");
   }
 
   private void assertRejected(BrokerProcess node) {

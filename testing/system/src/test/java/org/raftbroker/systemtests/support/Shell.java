@@ -110,7 +110,8 @@ public final class Shell implements AutoCloseable {
     assertThat(code).as("exit code of %s, which printed:%n%s", line, printed()).isZero();
   }
 
-  private int awaitEnd() throws IOException, InterruptedException {
+  /** Waits for the command to exit, and returns its exit code. */
+  public int awaitEnd() throws IOException, InterruptedException {
     if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
       throw new AssertionError(
           line + " still runs after " + TIMEOUT + "; it printed:\n" + printed());

@@ -1,4 +1,4 @@
-package org.raftbroker.systemtests.scale;
+package org.raftbroker.systemtests.soak;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
