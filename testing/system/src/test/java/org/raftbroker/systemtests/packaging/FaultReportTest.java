@@ -1,0 +1,133 @@
+package org.raftbroker.systemtests.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.systemtests.support.Program;
+import org.raftbroker.systemtests.support.Repository;
+import org.raftbroker.systemtests.support.Shell;
+
+/**
+ * Tests the release gate in a small repository, whose {@code ./test} reports given results.
+ *
+ * <p>Regression test: the gate accepted any row with the word "Passed", for any recent commit.
+ */
+@Tag("system")
+@Tag("slow")
+class FaultReportTest {
+  private static final String PAGE = "docs/reference/fault-report.md";
+  private static final String PASSED = "3 0 0 1.5";
+
+  @TempDir Path root;
+
+  @BeforeEach
+  void createRepository() throws Exception {
+    Program.requireOrSkip("your package manager", "git", "python3");
+    for (String file :
+        List.of(
+            PAGE,
+            ".gitignore",
+            "testing/fault-report",
+            "testing/supervise",
+            "testing/expected-skips")) {
+      write(file, Files.readString(Repository.ROOT.resolve(file)));
+    }
+    write("test", "#!/bin/sh\necho \"$*\" >.test/arguments && cp -R .test/given .test/results");
+    write("testing/lint", "#!/bin/sh\necho 'FAILED: java' && exit 1");
+    write("pom.xml", "<revision>1.0.0-SNAPSHOT</revision>");
+    write("raft/src/main/java/Applier.java", "id = last + 1");
+    write("raft/src/test/java/FirstTest.java", "");
+    write("raft/src/test/java/SecondTest.java", "");
+    write(".test/given/FirstTest", PASSED);
+    write(".test/given/SecondTest", PASSED);
+    write(".test/skipped.log", "");
+    run("chmod +x test testing/* && git init && git add .");
+    run("git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -m a");
+  }
+
+  @Test
+  void resultOutlivesChangesToDocumentsAndTheVersion() throws Exception {
+    run("testing/fault-report tests");
+
+    write("README.md", "new");
+    write("pom.xml", "<revision>1.0.0</revision>");
+
+    assertThat(run("testing/fault-report --check tests")).isEqualTo("passed: tests");
+    assertFails("--check", "production: did not run");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft/src/main/java/Applier.java", "pom.xml", "new-file"})
+  void rejectsChangedSources(String file) throws Exception {
+    run("testing/fault-report tests");
+
+    write(file, "id = last + 2");
+
+    assertFails("--check tests", "its sources have changed");
+  }
+
+  @Test
+  void rejectsAnEditedRow() throws Exception {
+    run("testing/fault-report tests");
+
+    write(
+        PAGE,
+        Files.readString(root.resolve(PAGE))
+            .replace("Passed: 6 passed, 0 failed", "Passed: 0 passed, 3000 failed"));
+
+    assertFails("--check tests", "the table does not match");
+  }
+
+  @Test
+  void rejectsAFailedScript() {
+    assertFails("lint", "all checks failed");
+
+    assertThat(root.resolve(PAGE)).content().contains("**Failed**: all checks: FAILED: java");
+  }
+
+  @Test
+  void rejectsAnUnexpectedSkip() throws Exception {
+    write(".test/skipped.log", "skipped: SecondTest#limits(): needs Envoy");
+
+    assertFails("tests", "SecondTest skipped tests");
+  }
+
+  @Test
+  void resumesWithTheClassesThatHaveNotPassed() throws Exception {
+    write(".test/given/SecondTest", "");
+    assertFails("tests", "SecondTest did not run");
+    write(".test/given/SecondTest", "2 1 0 1.5");
+    assertFails("tests", "SecondTest failed");
+    write(".test/given/SecondTest", PASSED);
+
+    run("testing/fault-report tests");
+
+    assertThat(root.resolve(".test/arguments")).hasContent("raft/src/test/java/SecondTest.java");
+    assertThat(root.resolve(PAGE))
+        .content()
+        .contains("Passed: 6 passed, 0 failed in 2 classes; steps repeated after a failure: 1");
+  }
+
+  private void assertFails(String arguments, String reason) {
+    assertThatThrownBy(() -> run("testing/fault-report " + arguments)).hasMessageContaining(reason);
+  }
+
+  private String run(String command) throws IOException, InterruptedException {
+    return Shell.run("sh -c 'cd %s && %s'".formatted(root, command));
+  }
+
+  private void write(String file, String content) throws IOException {
+    Files.createDirectories(root.resolve(file).getParent());
+    Files.writeString(root.resolve(file), content);
+  }
+}
