@@ -140,6 +140,27 @@ public record Step(
     return kind == Kind.SEEK || kind == Kind.DROP || kind == Kind.RESEND;
   }
 
+  /** Returns whether the step can assign a new ID in its subject. */
+  public boolean assignsId() {
+    return switch (kind) {
+      case RESEND -> true;
+      case ACK,
+          RETRY,
+          RELEASE,
+          HOLD,
+          SUSPECT,
+          EXPIRE,
+          DEAD_LETTER,
+          SKIP,
+          SEEK,
+          DROP,
+          SCHEDULE,
+          DEFER,
+          RESUME ->
+          false;
+    };
+  }
+
   /** Returns whether the step records a failure and its reason. */
   public boolean isFailure() {
     return kind == Kind.RETRY || kind == Kind.SUSPECT || kind == Kind.EXPIRE;

@@ -76,10 +76,10 @@ public final class Admission {
   /** Returns an error if a command cannot be submitted now, or null otherwise. */
   @Nullable BrokerException rejection(HashRange range, SingleCommand command) {
     BrokerException tooNew = directory.rejection(command.minLevel());
-    if (tooNew != null || command.proto().hasReplaceClusterMap()) {
+    if (tooNew != null || command.changesOnlyClusterMap()) {
       return tooNew;
     }
-    return command.proto().hasReserveIds() ? rejection(range) : notOpen();
+    return command.assignsIds() ? rejection(range) : notOpen();
   }
 
   /**
@@ -91,17 +91,23 @@ public final class Admission {
       return replica.diskFull();
     }
     return (awaitsArchiveInitialization() && !areClusterMapChanges(submissions))
-            || (fence != null && submissions.stream().anyMatch(Admission::assignsIds))
+            || (fence != null
+                && submissions.stream().map(Submission::command).anyMatch(Command::assignsIds))
         ? new IllegalStateException("shard " + number + " is not assigning IDs yet")
         : null;
   }
 
   /**
-   * Makes this node reject its clients' publishes with the given error. If it leads, other nodes
-   * retry theirs. Passing null lifts the fence.
+   * Makes this node reject the commands that assign IDs with the given error. If it leads, other
+   * nodes retry theirs. Passing null lifts the fence.
    */
   public void fence(@Nullable BrokerException error) {
     fence = error;
+  }
+
+  /** Returns the error for commands that assign IDs if this node is fenced, or null otherwise. */
+  public @Nullable BrokerException fenceError() {
+    return fence;
   }
 
   /**
@@ -157,18 +163,11 @@ public final class Admission {
     return reader.ifServed(ShardReader::archive).orElse(ArchiveState.NONE);
   }
 
-  private static boolean assignsIds(Submission submission) {
-    return submission.command() instanceof Command.AppendBatch
-        || (submission.command() instanceof SingleCommand one && one.proto().hasReserveIds());
-  }
-
   /**
    * Returns whether all submissions change the cluster map, which must be writable before the
    * shard's archive is initialized.
    */
   private static boolean areClusterMapChanges(List<Submission> submissions) {
-    return submissions.stream()
-        .allMatch(
-            s -> s.command() instanceof SingleCommand one && one.proto().hasReplaceClusterMap());
+    return submissions.stream().map(Submission::command).allMatch(Command::changesOnlyClusterMap);
   }
 }

@@ -13,8 +13,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
@@ -62,6 +64,7 @@ final class EntryQueue {
   private final int maxEntryBytes;
   private final ApplyCost cost;
   private final BooleanSupplier lacksLevel;
+  private final Supplier<@Nullable BrokerException> fenceError;
 
   // All guarded by "this".
   private final Deque<Waiting> waiting = new ArrayDeque<>();
@@ -79,9 +82,11 @@ final class EntryQueue {
       ReplicatedLog log,
       ReplicatedShard.Context shared,
       ApplyCost cost,
-      BooleanSupplier lacksLevel) {
+      BooleanSupplier lacksLevel,
+      Supplier<@Nullable BrokerException> fenceError) {
     this.cost = cost;
     this.lacksLevel = lacksLevel;
+    this.fenceError = fenceError;
     this.linger = new Linger(shared.timer(), this::proposeWaiting);
     this.shard = shard;
     this.log = log;
@@ -90,13 +95,19 @@ final class EntryQueue {
   }
 
   /**
-   * Adds a submission. Fails immediately if this node is not the leader. Never completes the future
-   * of an earlier call on the calling thread, because the caller holds a lock.
+   * Adds a submission. Fails immediately if this node is not the leader, or if it is fenced and the
+   * command assigns IDs. Never completes the future of an earlier call on the calling thread,
+   * because the caller holds a lock.
    */
   CompletableFuture<Outcome> add(Submission submission) {
     if (!log.leads()) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("this node is not the leader of shard " + shard));
+    }
+    // Proposals bypass admission, and a retry may have been admitted before the fence was set.
+    BrokerException fenced = fenceError.get();
+    if (fenced != null && submission.command().assignsIds()) {
+      return CompletableFuture.failedFuture(fenced);
     }
     Waiting added =
         new Waiting(submission, submission.command().estimatedBytes(), new CompletableFuture<>());

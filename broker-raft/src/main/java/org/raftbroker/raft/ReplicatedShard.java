@@ -107,7 +107,8 @@ public final class ReplicatedShard implements Shard {
             subject -> replica.serves() || log.leads() ? fanOut(subject) : 0,
             () -> range().modulus(),
             () -> !writer().mayFollow(LegacyRule.INDIVISIBLE_SUBMISSIONS));
-    var entries = new EntryQueue(number, log, shared, cost, admission::lacksLevel);
+    var entries =
+        new EntryQueue(number, log, shared, cost, admission::lacksLevel, admission::fenceError);
     var groupCommit = new GroupCommit(number, shared, leaders, entries, cost, this::tenants);
     this.writer = new ShardWriter(number, shared, leaders, admission, cost, entries, groupCommit);
     this.splits = groupCommit.splits;

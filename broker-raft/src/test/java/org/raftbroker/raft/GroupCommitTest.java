@@ -153,7 +153,8 @@ class GroupCommitTest {
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               NO_GROUPS,
-              () -> false);
+              () -> false,
+              () -> null);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, Command.reserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
       var unusedForwarded = entries.add(any);
@@ -207,7 +208,8 @@ class GroupCommitTest {
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               MANY_GROUPS,
-              () -> false);
+              () -> false,
+              () -> null);
       Command costly =
           new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
       Command cheap = Command.reserveIds(ORDERS, 1);
@@ -313,7 +315,7 @@ class GroupCommitTest {
         0,
         shared,
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
-        new EntryQueue(0, log, shared, atLeader, () -> false),
+        new EntryQueue(0, log, shared, atLeader, () -> false, () -> null),
         atSender,
         () -> tenants);
   }

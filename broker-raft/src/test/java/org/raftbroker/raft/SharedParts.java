@@ -5,7 +5,7 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Creates the dependencies shared by a node's shards, without an archive. */
 final class SharedParts {
-  private static final CommitObserver UNOBSERVED =
+  static final CommitObserver UNOBSERVED =
       new CommitObserver() {
         @Override
         public void onCommitted(int shard, int messages, int bytes, long nanos) {}

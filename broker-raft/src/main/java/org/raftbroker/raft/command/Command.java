@@ -41,6 +41,17 @@ public sealed interface Command {
     return 0;
   }
 
+  /**
+   * Returns whether applying the command can assign an ID to a message or a reservation. A fenced
+   * shard rejects such commands. This method has no default, so that every command must decide.
+   */
+  boolean assignsIds();
+
+  /** Returns whether the command changes nothing but the cluster map. */
+  default boolean changesOnlyClusterMap() {
+    return false;
+  }
+
   /** Returns the minimum feature level that the command requires. */
   default int minLevel() {
     return FeatureLevel.FIRST;
@@ -58,6 +69,11 @@ public sealed interface Command {
   record AppendBatch(List<NewMessage> messages) implements Command {
     public AppendBatch {
       messages = List.copyOf(messages);
+    }
+
+    @Override
+    public boolean assignsIds() {
+      return true;
     }
 
     @Override
@@ -88,6 +104,21 @@ public sealed interface Command {
     }
 
     @Override
+    public boolean assignsIds() {
+      return commands.stream().anyMatch(Command::assignsIds);
+    }
+
+    @Override
+    public boolean changesOnlyClusterMap() {
+      return commands.stream().allMatch(Command::changesOnlyClusterMap);
+    }
+
+    @Override
+    public int minLevel() {
+      return commands.stream().mapToInt(Command::minLevel).max().orElse(FeatureLevel.FIRST);
+    }
+
+    @Override
     public int estimatedBytes() {
       return OVERHEAD_BYTES + commands.stream().mapToInt(Command::estimatedBytes).sum();
     }
@@ -102,6 +133,45 @@ public sealed interface Command {
   sealed interface ProtoCommand extends Command {
     /** Returns the command, without an origin or sequence number. */
     LogSubmission proto();
+
+    @Override
+    default boolean assignsIds() {
+      // No default: a new command must not compile until it is listed here.
+      return switch (proto().getCommandCase()) {
+        case RESERVE_IDS -> true;
+        case REPLACE_CLUSTER_MAP,
+            RAISE_LEVEL,
+            REPLACE_RETENTION,
+            CREATE_SUBJECT,
+            UPDATE_SUBJECT,
+            PURGE_SUBJECT,
+            DELETE_SUBJECT,
+            SKIP_LOST,
+            PRUNE_SUBJECTS,
+            REGISTER_WORKER,
+            APPLY_RETENTION,
+            EXPIRE,
+            SKIP_IDS,
+            ADOPT_SUBJECTS,
+            OPEN_ARCHIVE,
+            MARK_REMOVED,
+            MARK_ARCHIVED,
+            EVICT ->
+            false;
+        case APPEND_BATCH,
+            COMMAND_BATCH,
+            ADVANCE_GROUP,
+            REPLACE_GROUP,
+            SPLIT_SHARD,
+            COMMAND_NOT_SET ->
+            throw new IllegalStateException(proto().getCommandCase() + " is not a ProtoCommand");
+      };
+    }
+
+    @Override
+    default boolean changesOnlyClusterMap() {
+      return proto().hasReplaceClusterMap();
+    }
 
     @Override
     default int estimatedBytes() {
@@ -166,6 +236,11 @@ public sealed interface Command {
     /** Returns whether this command splits a store with the given hash range. */
     public boolean splits(HashRange stored) {
       return range.modulus() >= stored.modulus();
+    }
+
+    @Override
+    public boolean assignsIds() {
+      return false;
     }
 
     @Override
@@ -261,6 +336,11 @@ public sealed interface Command {
    */
   record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
     @Override
+    public boolean assignsIds() {
+      return false;
+    }
+
+    @Override
     public int estimatedBytes() {
       return 4 * OVERHEAD_BYTES + (group == null ? 0 : group.settings().getSerializedSize());
     }
@@ -273,6 +353,11 @@ public sealed interface Command {
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
       steps = List.copyOf(steps);
+    }
+
+    @Override
+    public boolean assignsIds() {
+      return steps.stream().anyMatch(Step::assignsId);
     }
 
     @Override

@@ -20,9 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
-import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
-import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -31,16 +29,14 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogSubmission.CommandCase;
+import org.raftbroker.raft.SampleCommands;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
-import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -50,7 +46,6 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
-import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LegacyFormat;
@@ -85,61 +80,8 @@ final class ApplierTest {
 
   @Test
   void everyCommandTypeCanBeAppliedAndEncoded() {
-    List<Command> oneOfEach =
-        List.of(
-            append(message(ORDERS, "a")),
-            new CommandBatch(List.of(Command.reserveIds(ORDERS, 2), Command.deleteSubject(ORDERS))),
-            Command.reserveIds(ORDERS, 1),
-            Command.createSubject(ORDERS, SettingsChange.NONE),
-            Command.updateSubject(ORDERS, new SettingsChange(1, 2, 3L, 4, 5L)),
-            Command.purgeSubject(ORDERS, 1),
-            Command.deleteSubject(ORDERS),
-            Command.markRemoved(ORDERS, 1),
-            Command.expire(1),
-            Command.skipIds(),
-            Command.adoptSubjects(new Incarnation(1, 7), List.of()),
-            Command.openArchive(1),
-            Command.markArchived(1),
-            new ReplaceGroup(
-                "billing",
-                0,
-                new Group(
-                    "billing",
-                    LogGroupSettings.newBuilder().addSubjects("orders").build(),
-                    1,
-                    2,
-                    3,
-                    4,
-                    5,
-                    Progress.NONE)),
-            Command.registerWorker("billing", 2, 3, 4),
-            Command.replaceRetention(
-                1,
-                List.of(
-                    new RetentionPolicy(
-                        SubjectPattern.ALL, new SubjectSettings(1, 2, 3, 4, 5), true, 6)),
-                false),
-            Command.applyRetention(List.of(ORDERS), List.of()),
-            new AdvanceGroup(
-                "billing",
-                2,
-                List.of(
-                    Step.retry(ORDERS, 1, 1, 7, "why"),
-                    Step.hold(ORDERS, 1, 2, 9, 8),
-                    Step.deadLetter(
-                        LogDeadLetter.newBuilder()
-                            .setSubject("orders")
-                            .setId(1)
-                            .setAttempts(2)
-                            .build()))),
-            Command.raiseLevel(FeatureLevel.FIRST),
-            Command.evict(ORDERS, 1, 2, List.of(new EvictedRange(1, 2, 3, 4, false))),
-            Command.skipLost(ORDERS, 1, 2),
-            Command.pruneSubjects(),
-            Command.replaceClusterMap(0, ByteString.copyFromUtf8("map")),
-            new SplitShard(HashRange.ALL, Map.of("n1", "host:1")));
     Set<CommandCase> untested = EnumSet.allOf(CommandCase.class);
-    for (Command command : oneOfEach) {
+    for (Command command : SampleCommands.ONE_OF_EACH) {
       List<Submission> submissions = List.of(new Submission(0, 0, command));
       assertThat(CommandCodec.fromProto(CommandCodec.toProto(submissions).getSubmissionsList()))
           .isEqualTo(submissions);

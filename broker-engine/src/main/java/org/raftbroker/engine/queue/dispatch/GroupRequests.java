@@ -287,6 +287,11 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
 
   private Step step(GroupRequest request) {
     Step step = CommandCodec.step(request.getStep());
+    // Reject the step before it is proposed, because a failed proposal ends the term.
+    BrokerException fenced = queues.term.shard.admission().fenceError();
+    if (fenced != null && step.assignsId()) {
+      throw fenced;
+    }
     Subject subject = step.subject();
     long head = reader().head(subject);
     if (step.kind() == Step.Kind.SEEK && step.id() > head + 1) {

@@ -40,9 +40,11 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus.Idle;
 import org.raftbroker.proto.Lease;
@@ -382,6 +384,22 @@ final class DispatcherTest {
     assertThat(names(worker.next())).containsExactly("a#3");
     assertThat(worker.lastHeaders).containsEntry("raftbroker-resent-from", "1");
     assertThat(describe().getGroup().getBacklog()).isEqualTo(2);
+  }
+
+  /** Regression test: a fenced leader assigned an ID to a resent dead letter. */
+  @Test
+  void fencedLeaderRejectsAResendAndKeepsDispatching() {
+    create(settings());
+    leader.publish(Stream.of("a", "a"));
+    TestWorker worker = new TestWorker(1);
+    worker.settle(worker.next(), DEAD_LETTER);
+
+    leader.shard.admission().fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, "rolled back"));
+
+    assertThat(step(Step.Kind.RESEND, 1).getRefusal().getText()).isEqualTo("rolled back");
+    assertThat(leader.shard.reader().head(new Subject("a"))).isEqualTo(2);
+    assertThat(worker.settle(worker.next(), ACK)).isEqualTo(SettleStatus.SETTLED);
+    assertThat(step(Step.Kind.DROP, 1).getApplied()).isTrue();
   }
 
   @Test

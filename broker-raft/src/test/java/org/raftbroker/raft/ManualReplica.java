@@ -1,0 +1,140 @@
+package org.raftbroker.raft;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.Scheduler;
+
+/**
+ * Node n1's replica of a {@link ReplicatedShard}, without Raft or threads. A test sets what the
+ * node knows about itself and the cluster. By default, it leads and commits immediately.
+ */
+final class ManualReplica
+    implements ReplicatedLog, ReplicatedShard.Replica, ReplicaDirectory, Peers {
+  final ReplicatedShard shard;
+
+  @Nullable String leaderId = "n1";
+  boolean isServing = true;
+  @Nullable String problem;
+  @Nullable BrokerException diskFull;
+  int clusterLevel = FeatureLevel.supported();
+
+  /** The shard on node n2, if that node has a replica. */
+  @Nullable ReplicatedShard peer;
+
+  /** New entries are applied when this future completes. */
+  CompletableFuture<Boolean> quorum = completedFuture(true);
+
+  private final TestStore store;
+
+  ManualReplica(int number, TestStore store, Scheduler timer, @Nullable SharedArchive archive) {
+    this.store = store;
+    var shared =
+        new ReplicatedShard.Context(
+            "n1",
+            GroupCommitConfig.DEFAULT,
+            this,
+            SharedParts.UNOBSERVED,
+            timer,
+            timer,
+            () -> store.nowMillis,
+            5_000,
+            archive,
+            this);
+    shard = new ReplicatedShard(number, this, store.reader(), this, shared);
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
+    return quorum.thenApply(reached -> store.apply(submissions).outcomes());
+  }
+
+  @Override
+  public boolean leads() {
+    return "n1".equals(leaderId);
+  }
+
+  @Override
+  public @Nullable String leaderId() {
+    return leaderId;
+  }
+
+  @Override
+  public long leaderlessMillis() {
+    return 0;
+  }
+
+  @Override
+  public RaftState raftState() {
+    return new RaftState(1, leads(), store.appliedIndex(), Set.of("n1"), Set.of());
+  }
+
+  @Override
+  public CompletableFuture<Void> applied(long index) {
+    return completedFuture(null);
+  }
+
+  @Override
+  public @Nullable String problem() {
+    return problem;
+  }
+
+  @Override
+  public boolean serves() {
+    return isServing;
+  }
+
+  @Override
+  public ReplicaStatus status() {
+    throw new UnsupportedOperationException("writes do not need the status");
+  }
+
+  @Override
+  public @Nullable String impairment() {
+    return null;
+  }
+
+  @Override
+  public @Nullable BrokerException diskFull() {
+    return diskFull;
+  }
+
+  @Override
+  public boolean isNearlyFull() {
+    return false;
+  }
+
+  @Override
+  public CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
+    throw new UnsupportedOperationException("the test chooses the leader");
+  }
+
+  @Override
+  public List<String> replicas(int number) {
+    return peer == null ? List.of("n1") : List.of("n1", "n2");
+  }
+
+  @Override
+  public @Nullable BrokerException rejection(int level) {
+    return level > clusterLevel ? FeatureLevel.tooLow(level, clusterLevel) : null;
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> forward(
+      String memberId, int number, List<Submission> submissions) {
+    return requireNonNull(peer).writer().submitForwarded(submissions);
+  }
+
+  @Override
+  public ShardQueries replica(String memberId, int number) {
+    return requireNonNull(peer).local();
+  }
+}
