@@ -7,7 +7,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -17,16 +19,18 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.NewKey;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 
 /** Collects the changes of a store's next entry, and writes them. */
-final class EntryWriter {
+public final class EntryWriter {
   static final long TERM = 3;
 
   private final RocksShardStore store;
@@ -45,6 +49,7 @@ final class EntryWriter {
   private ArchiveState archive;
   private long lastNumber;
   private int level;
+  private @Nullable SplitState split;
 
   private EntryWriter(RocksShardStore store, long timeMillis) {
     this.store = store;
@@ -54,7 +59,7 @@ final class EntryWriter {
     this.level = store.appliedIndex() < 0 ? FeatureLevel.supported() : store.view().level();
   }
 
-  static EntryWriter entry(RocksShardStore store, long timeMillis) {
+  public static EntryWriter entry(RocksShardStore store, long timeMillis) {
     return new EntryWriter(store, timeMillis);
   }
 
@@ -64,7 +69,7 @@ final class EntryWriter {
     return this;
   }
 
-  EntryWriter append(Subject subject, byte[] body) {
+  public EntryWriter append(Subject subject, byte[] body) {
     return append(subject, body, 0);
   }
 
@@ -84,7 +89,7 @@ final class EntryWriter {
     return this;
   }
 
-  EntryWriter reserve(Subject subject, int count) {
+  public EntryWriter reserve(Subject subject, int count) {
     SubjectState state = state(subject);
     long from = state.head().reservedFrom() == 0 ? state.lastId() + 1 : state.head().reservedFrom();
     long to = state.lastId() + count;
@@ -96,9 +101,27 @@ final class EntryWriter {
     return this;
   }
 
-  EntryWriter openArchive() {
+  public EntryWriter openArchive() {
     archive = new ArchiveState(new Incarnation(1, 7), true);
     subjects.replaceAll((subject, before) -> state(subject));
+    return this;
+  }
+
+  /** Makes the messages up to an ID unreadable, without removing their rows. */
+  EntryWriter purge(Subject subject, long upToId) {
+    SubjectState state = state(subject);
+    subjects.put(subject, state.keptFrom(upToId + 1, state.lastId() - upToId));
+    return this;
+  }
+
+  /** Evicts the messages up to an ID, without removing their rows. */
+  EntryWriter evict(Subject subject, long upToId) {
+    subjects.put(subject, state(subject).evictedUpTo(upToId, EvictedRange.NEVER));
+    return this;
+  }
+
+  EntryWriter split(HashRange kept) {
+    split = new SplitState(kept, store.appliedIndex() + 1, true, SplitState.Pruned.NOTHING);
     return this;
   }
 
@@ -108,7 +131,7 @@ final class EntryWriter {
     return this;
   }
 
-  EntryWriter markArchived(long upToIndex) {
+  public EntryWriter markArchived(long upToIndex) {
     archived = store.view().backlog(upToIndex);
     for (BacklogRange run : archived) {
       archive = archive.without(run);
@@ -155,7 +178,7 @@ final class EntryWriter {
   }
 
   /** Writes the entry, and returns the IDs of its messages. */
-  List<Long> write() {
+  public List<Long> write() {
     store.write(
         new Changes(
             TERM,
@@ -179,7 +202,7 @@ final class EntryWriter {
             new GroupChanges(
                 Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), List.of(),
                 Map.of(), List.of(), List.of(), wakeups),
-            null));
+            split));
     return messages.stream().map(StoredMessage::id).toList();
   }
 

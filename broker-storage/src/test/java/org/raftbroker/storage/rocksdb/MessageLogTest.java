@@ -217,12 +217,15 @@ final class MessageLogTest {
     store.db.deleteFrames(
         Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
 
+    // Check the single read first: a range read retries for as long as the damage is unreported.
+    assertThatThrownBy(() -> store.reader().message(new Subject("s0"), 5))
+        .hasMessageContaining("no frame for message 5");
     assertThatThrownBy(this::readable)
         .isInstanceOfSatisfying(StoreException.class, e -> assertThat(e.isDamage()).isTrue());
   }
 
   @Test
-  void prefetchOmitsRemovedMessagesWhoseFramesRemain() {
+  void prefetchOmitsExpiredMessagesWhoseFramesRemain() {
     publish(1, i -> i % 10 == 0);
     expire();
     JournalPage page =
@@ -299,6 +302,103 @@ final class MessageLogTest {
     assertThat(frames()).isEqualTo(2);
   }
 
+  @Test
+  void noReadReturnsPurgedMessagesWhoseFramesRemain() {
+    appendEntries(3);
+
+    entry(store, now).purge(ORDERS, 2).write();
+
+    assertThat(prefetchedIds()).containsExactly(3L);
+    assertThat(store.reader().read(ORDERS, 1, MIB)).map(StoredMessage::id).containsExactly(3L);
+    assertThat(store.reader().message(ORDERS, 2)).isNull();
+    assertThat(store.reader().messageInMemory(ORDERS, 2)).isNull();
+    assertThat(store.reader().message(ORDERS, 3))
+        .isNotNull()
+        .usingRecursiveComparison()
+        .isEqualTo(store.reader().messageInMemory(ORDERS, 3));
+  }
+
+  @Test
+  void prefetchLeavesEvictedMessagesToTheArchive() {
+    entry(store, now).openArchive().write();
+    appendEntries(3);
+
+    entry(store, now).markArchived(store.appliedIndex()).evict(ORDERS, 2).write();
+
+    assertThat(prefetchedIds()).containsExactly(3L);
+  }
+
+  @Test
+  void prefetchOmitsSubjectsThatASplitHasMoved() {
+    appendEntries(1);
+    HashRange kept = HashRange.ALL.kept();
+
+    entry(store, now).split(kept.contains(ORDERS) ? HashRange.ALL.child() : kept).write();
+
+    assertThat(prefetchedIds()).isEmpty();
+  }
+
+  @Test
+  void prefetchReturnsOnlyCompleteRanges() {
+    entry(store, now).append(ORDERS, body(300)).append(ORDERS, body(300)).write();
+    entry(store, now).append(ORDERS, body(300)).append(ORDERS, body(300), now + 1).write();
+    entry(store, now).append(ORDERS, body(1000)).append(ORDERS, body(1)).write();
+    assertThat(prefetchedIds()).as("ID 6 is inline").containsExactly(1L, 2L, 3L, 4L);
+
+    expire();
+    assertThat(prefetchedIds()).containsExactly(1L, 2L);
+
+    entry(store, now).purge(ORDERS, 1).write();
+    assertThat(prefetchedIds()).isEmpty();
+  }
+
+  @Test
+  void movesFramesOfAtLeast256BytesToTheLog() {
+    for (int bytes = 220; bytes < 260; bytes++) {
+      entry(store, now).append(ORDERS, body(bytes)).write();
+    }
+
+    List<StoredMessage> all = store.reader().read(ORDERS, 1, MIB);
+
+    assertThat(all).map(message -> message.frame().length).contains(255, 256);
+    assertThat(prefetchedIds())
+        .hasSize(frames())
+        .isEqualTo(
+            all.stream()
+                .filter(message -> message.frame().length >= 256)
+                .map(StoredMessage::id)
+                .toList());
+  }
+
+  @Test
+  void readLimitCountsFramesRatherThanPointers() {
+    appendEntries(5);
+
+    assertThat(store.reader().read(ORDERS, 1, 1500)).hasSize(2);
+  }
+
+  @Test
+  void messageRemovedDuringAReadIsNotDamage() {
+    entry(store, now).append(ORDERS, body(1000), now + 1).write();
+    byte[] key = Rows.messageKey(1, 1);
+    var row = new Database.Row(key, Objects.requireNonNull(store.db.get(store.db.messages, key)));
+
+    expire();
+    deleteAllFrames();
+
+    assertThat(store.log.messages(ORDERS, List.of(row))).isNull();
+  }
+
+  @Test
+  void nonBlockingReadLeavesAMissingFrameToTheBlockingRead() {
+    appendEntries(1);
+    deleteAllFrames();
+
+    assertThatThrownBy(() -> store.log.frame(1, 1)).isInstanceOf(StoreException.class);
+
+    assertThat(store.log.frameInMemory(1, 1)).isSameAs(Database.NOT_IN_MEMORY);
+  }
+
   /** Writes files of 1,000 messages of 1 KiB. The next {@link #expire} removes the unkept ones. */
   private void publish(int files, IntPredicate isKept) {
     for (int file = 0; file < files; file++) {
@@ -350,5 +450,27 @@ final class MessageLogTest {
     byte[] body = new byte[bytes];
     random.nextBytes(body);
     return body;
+  }
+
+  private void appendEntries(int count) {
+    for (int i = 0; i < count; i++) {
+      entry(store, now).append(ORDERS, body(1024)).write();
+    }
+  }
+
+  private void deleteAllFrames() {
+    store.db.flush();
+    store.db.deleteFrames(Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> true);
+  }
+
+  private List<Long> prefetchedIds() {
+    JournalPage page =
+        Objects.requireNonNull(
+            store.reader().journal(JournalPosition.at(0), SubjectPattern.ALL, HashRange.ALL, 1000));
+    return store.reader().prefetch(page.ranges()).values().stream()
+        .flatMap(List::stream)
+        .map(StoredMessage::id)
+        .sorted()
+        .toList();
   }
 }
