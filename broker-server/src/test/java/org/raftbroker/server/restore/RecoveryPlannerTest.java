@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -207,27 +209,259 @@ final class RecoveryPlannerTest {
         .containsExactly(Source.REPLICA, 7L);
   }
 
+  @Test
+  void doesNotTrustTheCheckpointOfAnotherIncarnation() throws IOException {
+    var other = new LogPosition(0, 2, 6, 6 * HOUR, OptionalLong.of(6), 0);
+
+    assertThat(restore(CONFIG, 5, 6, List.of(other)).getShards(0).getArchiveIncomplete()).isTrue();
+  }
+
+  @Test
+  void theOperatorChoosesIfCassandrasCheckpointOrTimeIsUnknown() {
+    for (LogPosition unknown :
+        List.of(
+            new LogPosition(0, 1, 6, 6 * HOUR, OptionalLong.empty(), 0),
+            new LogPosition(0, 1, 5, 0, OptionalLong.of(5), 0))) {
+      assertThatThrownBy(() -> restore(CONFIG, 5, 6, List.of(unknown)))
+          .hasMessageContaining("lack some of its messages");
+    }
+  }
+
+  @Test
+  void catalogMayTrailCassandraByOneMinute() throws IOException {
+    var within = new LogPosition(0, 1, 7, 6 * HOUR + 60_000, OptionalLong.of(7), 0);
+    var beyond = new LogPosition(0, 1, 7, 6 * HOUR + 60_001, OptionalLong.of(7), 0);
+
+    assertThat(sources(restore(CONFIG, 5, 6, List.of(within)))).containsExactly(Source.DATABASES);
+    assertThatThrownBy(() -> restore(CONFIG, 5, 6, List.of(beyond)))
+        .hasMessageContaining("Cassandra has data of shard 0");
+  }
+
+  @Test
+  void skipsBeyondEarlierRecoveriesOfTheShardAndItsChildren() throws IOException {
+    List<LogPosition> archive =
+        List.of(
+            new LogPosition(3, 1, 1, 0, OptionalLong.empty(), 70),
+            new LogPosition(1, 1, 1, 0, OptionalLong.empty(), 50));
+
+    RecoveryPlan plan = onEmptyNodes(CONFIG, archive, backup(5, 5));
+
+    assertThat(plan.getShardsList())
+        .map(ShardRecovery::getEarlierSkippedIds)
+        .containsExactly(0L, 70L);
+    assertThat(plan.getShardsList())
+        .map(ShardRecovery::getMinSkippedIds)
+        .containsOnly(100_000_000L);
+  }
+
+  @Test
+  void rejectsAClockThatIsBehindTheLastRecovery() throws IOException {
+    var now = new LogPosition(0, 10 * HOUR, 1, 0, OptionalLong.empty(), 0);
+    var future = new LogPosition(0, 10 * HOUR + 1, 1, 0, OptionalLong.empty(), 0);
+
+    assertThat(onEmptyNodes(CONFIG, List.of(now), backup(5)).getTimeMillis()).isEqualTo(10 * HOUR);
+    assertThatThrownBy(() -> onEmptyNodes(CONFIG, List.of(future), backup(5)))
+        .hasMessageContaining("correct this node's clock");
+  }
+
+  @Test
+  void requiresSourcesOfExactlyOneCluster() throws IOException {
+    var foreign = new SourceReport("foreign", catalog(4).shards());
+    var unknown = new SourceReport("", catalog(4).shards());
+
+    assertThatThrownBy(() -> onEmptyNodes(CONFIG, List.of()))
+        .hasMessageContaining("no cluster data");
+    assertThatThrownBy(() -> onEmptyNodes(CONFIG, List.of(), backup(5), foreign))
+        .hasMessageContaining("different clusters");
+    assertThat(sources(onEmptyNodes(CONFIG, List.of(), backup(5), unknown)))
+        .containsExactly(Source.BACKUP);
+  }
+
+  @Test
+  void takesTheShardCountFromTheNewestSource() throws IOException {
+    List<LogPosition> archive = List.of(position(0, 6), position(1, 4));
+
+    assertThat(sources(onEmptyNodes(CONFIG, archive, backup(7), catalog(6, 4))))
+        .containsExactly(Source.BACKUP);
+    assertThat(sources(onEmptyNodes(CONFIG, archive, backup(5), catalog(6, 4))))
+        .containsExactly(Source.DATABASES, Source.BACKUP);
+  }
+
+  @Test
+  void catalogFromBeforeASplitIsNoSourceForTheChild() throws IOException {
+    assertThat(sources(onEmptyNodes(CONFIG, List.of(position(6)), backup(7, 5), catalog(6))))
+        .containsExactly(Source.BACKUP, Source.BACKUP);
+  }
+
+  @Test
+  void sourceFromAfterASplitCannotReplaceTheWholeParent() throws IOException {
+    RecoveryPlan plan =
+        planner(List.of(offers(Source.BACKUP, 9, 9)))
+            .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new");
+
+    assertThat(sources(plan)).containsExactly(Source.REPLICA);
+  }
+
+  @Test
+  void restoresABackupOnEveryReplicaButTheDatabasesOnOne() throws IOException {
+    RecoveryPlan plan =
+        onEmptyNodes(CONFIG, List.of(position(0, 5), position(1, 6)), backup(5, 5), catalog(5, 6));
+
+    assertThat(sources(plan)).containsExactly(Source.BACKUP, Source.DATABASES);
+    assertThat(plan.getShardsList()).map(ShardRecovery::getMembersCount).containsExactly(3, 1);
+  }
+
+  @Test
+  void rejectsSettlementsThatAreNewerThanAnotherShardsMessages() {
+    List<LogPosition> archive = List.of(position(0, 4), position(1, 6));
+
+    assertThatThrownBy(() -> onEmptyNodes(CONFIG, archive, backup(5, 5), catalog(6, 6)))
+        .hasMessageContaining("the backup has more of shard 0");
+  }
+
+  @Test
+  void combinesSourcesIfTheBackupHasEveryMessageBeforeTheSettlements() throws IOException {
+    List<LogPosition> archive = List.of(position(0, 4), position(1, 6));
+
+    assertThat(sources(onEmptyNodes(CONFIG, archive, backup(5, 5), catalog(5, 6))))
+        .as("shard 0 was idle after the backup")
+        .containsExactly(Source.BACKUP, Source.DATABASES);
+    assertThat(sources(onEmptyNodes(CONFIG, archive, backup(6, 5), catalog(7, 6))))
+        .as("the backup is as new as the settlements")
+        .containsExactly(Source.BACKUP, Source.DATABASES);
+    assertThat(sources(onEmptyNodes(CONFIG, archive, backup(5, 7), catalog(6, 6))))
+        .as("no settlements come from the databases")
+        .containsOnly(Source.BACKUP);
+  }
+
+  @Test
+  void restoresIncompleteDatabasesIfTheyAreTheOnlySource() throws IOException {
+    RecoveryPlan plan = onEmptyNodes(CONFIG, List.of(), catalog(6, 0));
+
+    assertThat(plan.getShardsList())
+        .as("shard 1 has no messages to lose")
+        .map(ShardRecovery::getArchiveIncomplete)
+        .containsExactly(true, false);
+  }
+
+  @Test
+  void databasesCannotBeRestoredToAnEarlierTime() {
+    var config =
+        new RestoreConfig(
+            "", Instant.ofEpochMilli(5 * HOUR), Optional.of(true), OptionalLong.empty(), false);
+
+    assertThatThrownBy(() -> onEmptyNodes(config, List.of(position(6)), catalog(6)))
+        .hasMessageContaining("only their latest state");
+  }
+
+  @Test
+  void planRecordsADrillAndAFixedSkip() throws IOException {
+    var config = new RestoreConfig("dir", null, Optional.empty(), OptionalLong.of(7), true);
+
+    assertThat(onEmptyNodes(config, List.of(), backup(5)))
+        .extracting(RecoveryPlan::getDrill, RecoveryPlan::getFixedSkip, RecoveryPlan::getSettings)
+        .containsExactly(true, true, config.summary());
+  }
+
+  @Test
+  void loneSurvivorSkipsIdsEvenIfItIsTheOnlyVoter() throws IOException {
+    RecoveryPlan plan =
+        planner(List.of()).forSurvivors(List.of(disk("a", 1, replica(0, "a"))), "new");
+
+    assertThat(sources(plan)).containsExactly(Source.REPLICA);
+    assertThat(plan)
+        .extracting(
+            RecoveryPlan::getPreviousClusterId,
+            RecoveryPlan::getClusterId,
+            RecoveryPlan::getMembersCount)
+        .containsExactly("old", "new", 1);
+  }
+
+  @Test
+  void halfOfTheVotersRecoverFromTheirLongestLog() throws IOException {
+    RecoveryPlan plan =
+        planner(List.of())
+            .forSurvivors(
+                List.of(
+                    disk("a", 1, replica(0, "abcd").setIndex(1)),
+                    disk("b", 1, replica(0, "abcd").setIndex(2))),
+                "new");
+
+    assertThat(RecoveryPlans.source(plan.getShards(0))).isEqualTo("the replica on b");
+  }
+
+  @Test
+  void prefersAReplicaOfUnknownAgeToABackup() throws IOException {
+    RecoveryPlan plan =
+        planner(List.of(offers(Source.BACKUP, 9, 9)))
+            .forSurvivors(List.of(disk("a", 2, replica(0, "abc").setTimeMillis(0))), "new");
+
+    assertThat(sources(plan)).containsExactly(Source.REPLICA, Source.BACKUP);
+    assertThat(plan.getShards(1).getMembersList()).containsExactly("a");
+  }
+
+  @Test
+  void predecessorsBackupRestoresOnlyShardsWithoutAReplica() throws IOException {
+    RecoveryPlanner planner = planner(List.of(offers(Source.BACKUP, 6, 6)));
+
+    assertThat(sources(planner.forSurvivors(recoveredAt(7), "new")))
+        .containsExactly(Source.REPLICA, Source.BACKUP);
+    assertThatThrownBy(() -> planner.forSurvivors(recoveredAt(6), "new"))
+        .as("the predecessor kept running")
+        .hasMessageContaining("complete replica of shard 1");
+  }
+
+  @Test
+  void survivorsRejectDatabasesThatAnotherClusterUsedLast() {
+    var planner =
+        new RecoveryPlanner(CONFIG, 1, 10 * HOUR, List.of(catalog(6, 6)), List.of(), false);
+
+    assertThatThrownBy(() -> planner.forSurvivors(recoveredAt(5), "new"))
+        .hasMessageContaining("last used by another cluster, old");
+  }
+
   /** Returns the position in a log that has one entry per hour. */
   private static LogPosition position(int hour) {
-    return new LogPosition(0, 1, hour, hour * HOUR, OptionalLong.of(hour), 0);
+    return position(0, hour);
+  }
+
+  private static LogPosition position(int shard, int hour) {
+    return new LogPosition(shard, 1, hour, hour * HOUR, OptionalLong.of(hour), 0);
   }
 
   private static RecoveryPlan restore(
       RestoreConfig config, int backupHour, int catalogHour, List<LogPosition> archive)
       throws IOException {
-    var backup = SourceReport.Copy.of(offers(Source.BACKUP, backupHour).get(0));
-    var catalog =
-        new SourceReport.Copy(
-            offers(Source.DATABASES, catalogHour).get(0),
-            catalogHour * HOUR,
-            position(catalogHour),
-            catalogHour * HOUR);
-    var sources =
-        List.of(
-            new SourceReport("old", List.of(backup)), new SourceReport("old", List.of(catalog)));
-    var member = new ClusterMember(disk("a", 1, replica(0, "a")).getMember());
-    return new RecoveryPlanner(config, 1, 10 * HOUR, sources, archive, true)
-        .forEmptyNodes(ClusterMap.of(1, 1, List.of(member)));
+    return onEmptyNodes(config, archive, backup(backupHour), catalog(catalogHour));
+  }
+
+  private static RecoveryPlan onEmptyNodes(
+      RestoreConfig config, List<LogPosition> archive, SourceReport... sources) throws IOException {
+    List<ClusterMember> members =
+        Stream.of("a", "b", "c")
+            .map(id -> new ClusterMember(disk(id, 1, replica(0, id)).getMember()))
+            .toList();
+    return new RecoveryPlanner(config, 1, 10 * HOUR, List.of(sources), archive, true)
+        .forEmptyNodes(ClusterMap.of(3, 1, members));
+  }
+
+  /** Returns a backup with each shard's recovery point. */
+  private static SourceReport backup(int... hours) {
+    return new SourceReport(
+        "old", offers(Source.BACKUP, hours).stream().map(SourceReport.Copy::of).toList());
+  }
+
+  private static SourceReport catalog(int... hours) {
+    List<SourceReport.Copy> copies = new ArrayList<>();
+    for (int hour : hours) {
+      copies.add(
+          new SourceReport.Copy(
+              offers(Source.DATABASES, hour).get(0),
+              hour * HOUR,
+              position(copies.size(), hour),
+              hour * HOUR));
+    }
+    return new SourceReport("old", copies);
   }
 
   private static RecoveryPlanner planner(List<List<ShardRecovery>> stored) {
@@ -272,5 +506,19 @@ final class RecoveryPlannerTest {
         DiskReport.newBuilder().setClusterId("old").setShards(shards).addReplicas(replica);
     report.getMemberBuilder().setId(id);
     return report.build();
+  }
+
+  /** Returns the survivor of a cluster that replaced the cluster "old". It lacks shard 1. */
+  private static List<DiskReport> recoveredAt(int hour) {
+    return List.of(
+        disk("a", 2, replica(0, "abc")).toBuilder()
+            .setClusterId("successor")
+            .setApplied(
+                RecoveryPlan.newBuilder().setPreviousClusterId("old").setTimeMillis(hour * HOUR))
+            .build());
+  }
+
+  private static List<Source> sources(RecoveryPlan plan) {
+    return plan.getShardsList().stream().map(ShardRecovery::getSource).toList();
   }
 }
