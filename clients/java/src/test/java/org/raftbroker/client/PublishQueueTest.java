@@ -2,6 +2,10 @@ package org.raftbroker.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Any;
+import com.google.protobuf.ByteString;
+import com.google.rpc.ErrorInfo;
+import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -117,8 +121,184 @@ final class PublishQueueTest {
     assertThat(stored.size()).isEqualTo(calls);
   }
 
+  @Test
+  void limitsFrameBytesButSendsALargerMessageAlone() {
+    add("a", 200_000);
+    add("a", 200_000);
+    add("a", 200_000);
+    add("a", 600_000);
+
+    assertThat(send()).containsExactly("a1", "a2");
+    assertThat(send()).containsExactly("a3");
+    assertThat(send()).containsExactly("a4");
+  }
+
+  @Test
+  void newCallResendsUnacknowledgedMessagesAndDueRetriesInOrder() {
+    add("a");
+    PendingPublish unacknowledged = add("b");
+    send();
+    reject(1, 0);
+    queue.resume(0);
+    add("a");
+
+    queue.rewind();
+
+    assertThat(queue.hasInFlight()).isFalse();
+    assertThat(send()).containsExactly("a1", "b2", "a3");
+    assertThat(queue.takeInFlight(2)).isSameAs(unacknowledged);
+  }
+
+  @Test
+  void queuedMessageDoesNotOvertakeARejectedMessage() {
+    add("a");
+    send();
+    add("a");
+
+    reject(1, 10);
+    assertThat(queue.hasFrame()).isFalse();
+
+    queue.resume(10);
+    assertThat(send()).containsExactly("resume a", "a1", "a2");
+  }
+
+  @Test
+  void subjectsOfAQuotaResumeTogetherWithTheOldestMessageFirst() {
+    add("a");
+    add("b");
+    add("c");
+    send();
+    exceedQuota(2, "acme", 10);
+    exceedQuota(1, "acme", 20);
+    exceedQuota(3, "other", 20);
+
+    queue.resume(9);
+    assertThat(queue.hasFrame()).isFalse();
+
+    queue.resume(10);
+    assertThat(send()).containsExactly("resume a", "resume b", "a1", "b2");
+  }
+
+  @Test
+  void pausedSubjectsTakeTurnsToRetry() {
+    for (String subject : List.of("a", "a", "b")) {
+      add(subject, 300_000);
+      send();
+    }
+    for (int sequence = 1; sequence <= 3; sequence++) {
+      reject(sequence, 0);
+    }
+    queue.resume(0);
+    assertThat(send()).containsExactly("resume a", "a1");
+    reject(4, 0);
+
+    queue.resume(0);
+
+    assertThat(send()).contains("b3").doesNotContain("a1");
+  }
+
+  @Test
+  void listsEachResumedSubjectOnceAndWithinTheFrameLimit() {
+    for (int i = 0; i < 300; i++) {
+      PendingPublish message = add("s" + i);
+      send();
+      reject(0, 0);
+      message.id.cancel(false);
+    }
+    queue.prune();
+
+    queue.resume(0);
+
+    for (int resumed : List.of(256, 44, 0)) {
+      add("other");
+      assertThat(send()).hasSize(resumed + 1);
+    }
+  }
+
+  @Test
+  void halvesARejectedFrameUntilTheInvalidMessageFailsAlone() {
+    PendingPublish invalid = add("a");
+    add("b");
+    add("c");
+    add("d");
+
+    for (int messages : List.of(4, 2, 1)) {
+      assertThat(send()).hasSize(messages);
+      assertThat(invalid.id).isNotDone();
+      assertThat(queue.rejectFrame(error(Code.INVALID_ARGUMENT, "", ""))).isTrue();
+      queue.rewind();
+    }
+
+    assertThat(invalid.id).isCompletedExceptionally();
+    assertThat(send()).containsExactly("b2", "c3", "d4");
+  }
+
+  @Test
+  void failsAnOversizedMessageWithoutResendingIt() {
+    PendingPublish large = add("a", 600_000);
+    PendingPublish small = add("a");
+    send();
+    send();
+
+    assertThat(queue.rejectFrame(error(Code.RESOURCE_EXHAUSTED, "BODY_TOO_LARGE", ""))).isTrue();
+
+    assertThat(large.id).isCompletedExceptionally();
+    assertThat(small.id).isNotDone();
+  }
+
+  @Test
+  void blamesNoMessageBeforeItIsSentOrForAnOutage() {
+    PendingPublish message = add("a");
+    assertThat(queue.rejectFrame(error(Code.INVALID_ARGUMENT, "", ""))).isFalse();
+
+    send();
+    assertThat(queue.rejectFrame(error(Code.UNAVAILABLE, "NO_QUORUM", ""))).isFalse();
+
+    assertThat(message.id).isNotDone();
+  }
+
+  @Test
+  void isEmptyOnlyAfterTheLastResult() {
+    add("a");
+    assertThat(queue.isEmpty()).as("queued").isFalse();
+    send();
+    assertThat(queue.isEmpty()).as("in flight").isFalse();
+    reject(1, 0);
+    assertThat(queue.isEmpty()).as("paused").isFalse();
+
+    queue.resume(0);
+    send();
+    queue.takeInFlight(2);
+
+    assertThat(queue.isEmpty()).isTrue();
+  }
+
+  @Test
+  void tracksMessagesInEveryStateAndPrunesOnlyCancelledOnes() {
+    PendingPublish due = add("a");
+    PendingPublish paused = add("b");
+    PendingPublish inFlight = add("c");
+    send();
+    reject(1, 0);
+    reject(2, 10);
+    queue.resume(0);
+    PendingPublish queued = add("d");
+    add("b").id.cancel(false);
+    add("d").id.cancel(false);
+
+    queue.prune();
+
+    assertThat(queue.unsent()).containsExactlyInAnyOrder(due, paused, queued);
+    assertThat(queue.all()).containsExactlyInAnyOrder(due, paused, queued, inFlight);
+  }
+
   private PendingPublish add(String subject) {
+    return add(subject, 0);
+  }
+
+  private PendingPublish add(String subject, int bodyBytes) {
     var request = PublishRequest.newBuilder().setSubject(subject).setIdempotencyKey("" + ++calls);
+    request.setBody(ByteString.copyFrom(new byte[bodyBytes]));
     var times = new Timeouts(Duration.ZERO, Duration.ZERO, Duration.ZERO);
     var message = new PendingPublish(request.build(), calls, 0, times);
     queue.add(message);
@@ -139,5 +319,22 @@ final class PublishQueueTest {
         .getMessagesList()
         .forEach(each -> parts.add(each.getSubject() + each.getIdempotencyKey()));
     return parts;
+  }
+
+  private void exceedQuota(long sequence, String quota, long untilNanos) {
+    PendingPublish message = queue.takeInFlight(sequence);
+    message.rejections++;
+    message.lastRejection = error(Code.RESOURCE_EXHAUSTED, "QUOTA_EXCEEDED", quota);
+    queue.pause(message, untilNanos);
+  }
+
+  private static BrokerClientException error(Code code, String reason, String text) {
+    return BrokerClientException.of(
+        com.google.rpc.Status.newBuilder()
+            .setCode(code.value())
+            .setMessage(text)
+            .addDetails(Any.pack(ErrorInfo.newBuilder().setReason(reason).build()))
+            .build(),
+        "n1");
   }
 }
