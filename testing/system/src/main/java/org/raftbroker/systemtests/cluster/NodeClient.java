@@ -1,6 +1,7 @@
 package org.raftbroker.systemtests.cluster;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Attributes;
 import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -8,6 +9,8 @@ import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -49,6 +52,24 @@ public final class NodeClient implements AutoCloseable {
    */
   static NodeClient withSmallWindow(NodePlace place, int windowBytes) {
     return new NodeClient(place.id(), builder(place).flowControlWindow(windowBytes).build());
+  }
+
+  /**
+   * Creates a client that connects from the given loopback address, which makes it a separate
+   * client to the node's limits.
+   */
+  public static NodeClient from(String address, NodePlace place) {
+    return new NodeClient(place.id(), builder(place).localSocketPicker(source(address)).build());
+  }
+
+  /** Returns a picker that binds connections to a local address. */
+  public static NettyChannelBuilder.LocalSocketPicker source(String address) {
+    return new NettyChannelBuilder.LocalSocketPicker() {
+      @Override
+      public SocketAddress createSocketAddress(SocketAddress remote, Attributes attributes) {
+        return new InetSocketAddress(address, 0);
+      }
+    };
   }
 
   private static NettyChannelBuilder builder(NodePlace place) {

@@ -198,6 +198,9 @@ class BrowserClientTest {
         """,
             envoy.uri("/broker.Broker/").toString());
 
+    assertThat(responses)
+        .as(() -> "the browser reported " + browser.errorOutput())
+        .noneMatch(response -> response.startsWith("TypeError"));
     assertThat(responses.get(0)).isEqualTo("200 {\"id\":\"1\"}");
     assertThat(responses.get(1)).startsWith("400").contains("unknown field 'data'");
     assertThat(responses.get(2)).startsWith("404").contains("ID_NOT_PUBLISHED");

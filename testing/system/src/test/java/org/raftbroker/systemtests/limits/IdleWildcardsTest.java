@@ -39,7 +39,9 @@ class IdleWildcardsTest {
     LocalCluster cluster = own.start(new ClusterSpec(1, SHARDS, ""), directory, place -> place);
     Queue<Status> ended = new ConcurrentLinkedQueue<>();
     List<NodeClient> clients =
-        Stream.generate(() -> cluster.newClient(1)).limit(CONNECTIONS).toList();
+        Stream.generate(() -> NodeClient.from("127.0.0.2", cluster.node(1).place()))
+            .limit(CONNECTIONS)
+            .toList();
     try {
       for (int i = 0; i < CONNECTIONS * STREAMS_PER_CONNECTION; i++) {
         subscribe(clients.get(i % CONNECTIONS), ended);

@@ -1,12 +1,9 @@
 package org.raftbroker.systemtests.support;
 
-import io.grpc.Attributes;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -130,14 +127,7 @@ public final class Envoy implements AutoCloseable {
     ManagedChannel channel =
         NettyChannelBuilder.forAddress("127.0.0.1", envoy.port())
             .sslContext(certificates.ofClient(certificate))
-            .localSocketPicker(
-                new NettyChannelBuilder.LocalSocketPicker() {
-                  @Override
-                  public SocketAddress createSocketAddress(
-                      SocketAddress remote, Attributes attributes) {
-                    return new InetSocketAddress(address, 0);
-                  }
-                })
+            .localSocketPicker(NodeClient.source(address))
             .build();
     return NodeClient.over(name, channel);
   }
