@@ -51,6 +51,7 @@ final class GroupRulesTest {
       List.of(new Subject("orders.a"), new Subject("orders.a.b"));
   private static final Subject ORDERS = SUBJECTS.get(0);
   private static final long NOW_MILLIS = 1_000;
+  private static final int HISTORIES = Integer.getInteger("tests.histories", 30);
 
   @TempDir Path directory;
   private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
@@ -66,7 +67,7 @@ final class GroupRulesTest {
 
   @Test
   void randomHistoriesMatchReferenceModel() {
-    checkRandomHistories(30);
+    checkRandomHistories(HISTORIES);
   }
 
   @ParameterizedTest
@@ -74,7 +75,7 @@ final class GroupRulesTest {
   void earlierLevelMatchesReferenceModel(int earlierLevel) {
     level = earlierLevel;
 
-    checkRandomHistories(8);
+    checkRandomHistories(1 + HISTORIES / 4);
   }
 
   static IntStream earlierLevels() {

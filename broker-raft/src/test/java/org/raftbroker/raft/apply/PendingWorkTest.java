@@ -60,6 +60,7 @@ final class PendingWorkTest {
   private static final List<Subject> SUBJECTS =
       Stream.of("jobs.a", "jobs.b", "jobs.c.d", "other").map(Subject::new).toList();
   private static final Subject JOB = SUBJECTS.get(0);
+  private static final int HISTORIES = Integer.getInteger("tests.histories", 20);
   private static final SubjectPattern JOBS = SubjectPattern.of("jobs.>");
   private static final RetentionPolicy CLEANS_UP =
       new RetentionPolicy(JOBS, SubjectSettings.DEFAULT, true, 5);
@@ -87,7 +88,7 @@ final class PendingWorkTest {
   void indexAndCountersStayConsistentAfterEveryCommand() {
     apply(Command.replaceRetention(1, List.of(CLEANS_UP), false));
     RandomCommands.forEachSeed(
-        20,
+        HISTORIES,
         random -> {
           for (int entry = 0; entry < 300; entry++) {
             nowMillis += random.nextInt(random.nextInt(20) == 0 ? 9_000 : 50);
@@ -105,7 +106,7 @@ final class PendingWorkTest {
   void removesOnlyMessagesSettledByAllGroups() {
     apply(Command.replaceRetention(1, List.of(CLEANS_UP), false));
     RandomCommands.forEachSeed(
-        20,
+        HISTORIES,
         random -> {
           for (int entry = 0; entry < 200; entry++) {
             nowMillis += random.nextInt(50);
