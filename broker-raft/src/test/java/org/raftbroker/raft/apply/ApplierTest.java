@@ -741,6 +741,14 @@ final class ApplierTest {
     assertThat(store.view().archive().incarnation()).isEqualTo(new Incarnation(2, 5));
   }
 
+  @Test
+  void retryMayCarryAnotherTraceContext() {
+    apply(1, append(on(ORDERS, content("a", Map.of("traceparent", "1"), 0))));
+
+    assertThat(apply(2, append(on(ORDERS, content("a", Map.of("traceparent", "2"), 0)))))
+        .isEqualTo(ids(1));
+  }
+
   private static Outcome ids(long... ids) {
     return new Outcome(ids, new int[0]);
   }

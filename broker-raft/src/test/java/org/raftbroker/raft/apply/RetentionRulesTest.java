@@ -1,23 +1,32 @@
 package org.raftbroker.raft.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.raftbroker.raft.TestStore.deadLetter;
+import static org.raftbroker.raft.TestStore.delayed;
+import static org.raftbroker.raft.TestStore.expiring;
 import static org.raftbroker.raft.TestStore.publish;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.TestStore;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.BacklogRange;
+import org.raftbroker.storage.EvictedRange;
 
 final class RetentionRulesTest {
   private static final Subject ORDERS = new Subject("acme.orders");
@@ -25,6 +34,8 @@ final class RetentionRulesTest {
   private static final Command SWEEP = Command.applyRetention(List.of(ORDERS), List.of());
   private static final RetentionPolicy FORGETS =
       new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1);
+  private static final RetentionPolicy REMOVES_SETTLED =
+      new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, true, 0);
   private static final RetentionPolicy ONE_MINUTE =
       new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 60, 0), false, 0);
 
@@ -122,7 +133,117 @@ final class RetentionRulesTest {
     }
   }
 
+  @Test
+  void doesNotForgetASubjectThatIsActiveConfiguredOrStopped() {
+    Subject configured = new Subject("configured");
+    Subject stopped = new Subject("stopped");
+    store.createGroup(LogGroupSettings.newBuilder().setStopOnDeadLetter(true), 0);
+    store.apply(
+        policy(FORGETS),
+        Command.reserveIds(OTHER, 1),
+        publish(stopped, 1),
+        Command.createSubject(configured, new SettingsChange(9, null, null, null, null)));
+    store.advance(deadLetter(stopped, 1));
+    store.nowMillis++;
+    store.apply(Command.purgeSubject(stopped, 1), Command.reserveIds(ORDERS, 1));
+    store.apply(Command.expire(9));
+    store.nowMillis += 999;
+
+    store.apply(Command.applyRetention(store.view().allSubjects("", 9), List.of()));
+
+    assertThat(store.view().allSubjects("", 9)).containsExactly(ORDERS, configured, stopped);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"25000000, true, true", "25000001, true, false", "1, false, false"})
+  void forgetsAnArchivedSubjectOnlyIfARestoreCannotReuseItsIds(
+      int ids, boolean isRemovedFromArchive, boolean isForgotten) {
+    store.enableArchive();
+    store.apply(
+        policy(FORGETS), Command.reserveIds(ORDERS, ids), Command.purgeSubject(ORDERS, ids));
+    store.archiveAll();
+    store.apply(Command.expire(9), Command.markRemoved(ORDERS, isRemovedFromArchive ? ids : 0));
+    store.nowMillis += 1_000;
+
+    store.apply(SWEEP);
+
+    assertThat(store.view().subject(ORDERS) == null).isEqualTo(isForgotten);
+  }
+
+  @Test
+  void keepsAnIdleSubjectUntilItsEvictedMessagesHaveExpired() {
+    long expiry = store.nowMillis + 5_000;
+    store.enableArchive();
+    store.apply(policy(FORGETS), expiring(ORDERS, 5));
+    store.archiveAll();
+    store.apply(
+        Command.evict(ORDERS, 1, 1, List.of(new EvictedRange(1, 1, expiry, expiry, false))));
+    store.apply(Command.expire(9));
+    store.nowMillis = expiry - 1;
+    store.apply(SWEEP);
+    assertThat(store.state(ORDERS).firstId()).isOne();
+
+    store.nowMillis = expiry;
+    store.apply(SWEEP);
+
+    assertThat(store.state(ORDERS).firstId()).isEqualTo(2);
+  }
+
+  @Test
+  void messageWithATimerIsNotSettled() {
+    store.createGroup(LogGroupSettings.newBuilder().setUnordered(true), 0);
+    store.apply(
+        policy(REMOVES_SETTLED), publish(ORDERS, 1), delayed(ORDERS, 9), publish(ORDERS, 1));
+    store.advance(Step.ack(ORDERS, 1, 1), Step.ack(ORDERS, 3, 1));
+
+    store.apply(SWEEP);
+
+    assertThat(store.state(ORDERS).firstId()).isEqualTo(2);
+  }
+
+  @Test
+  void messageThatANewGroupHasNotFoundYetIsNotSettled() {
+    store.apply(
+        IntStream.range(0, PendingWork.SEARCHED_SUBJECTS)
+            .mapToObj(i -> Command.reserveIds(new Subject("a" + i), 1))
+            .toArray(Command[]::new));
+    store.apply(policy(REMOVES_SETTLED), publish(ORDERS, 1));
+    store.createGroup(LogGroupSettings.newBuilder(), 0);
+
+    store.apply(SWEEP);
+
+    assertThat(store.group().progress().isSearching()).isTrue();
+    assertThat(store.state(ORDERS).firstId()).isOne();
+  }
+
+  @Test
+  void recoveryRaisesTheIdFloorsOfForgottenSubjects() {
+    store.apply(policy(FORGETS), Command.reserveIds(ORDERS, 7));
+    store.nowMillis += 1_000;
+    store.apply(SWEEP);
+
+    recoverSkippingTenIds();
+
+    assertThat(store.result(publish(ORDERS, 1))).isEqualTo(18);
+  }
+
+  @Test
+  void loweredLimitRemovesNothingWhileARecoveryHasPausedRetention() {
+    store.apply(publish(ORDERS, 3));
+    recoverSkippingTenIds();
+
+    store.apply(Command.updateSubject(ORDERS, new SettingsChange(null, null, 1L, null, null)));
+
+    assertThat(store.state(ORDERS).firstId()).isOne();
+  }
+
   private static Command policy(RetentionPolicy policy) {
     return Command.replaceRetention(1, List.of(policy), false);
+  }
+
+  private void recoverSkippingTenIds() {
+    Recovery recovery =
+        new IdSkip(10, false, 0).decide(store.view(), store.nowMillis, store.nowMillis, false);
+    store.recover(rules -> rules.recover(recovery, HashRange.ALL, null));
   }
 }

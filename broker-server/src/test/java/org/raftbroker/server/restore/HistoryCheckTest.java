@@ -31,6 +31,7 @@ import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LogPosition;
+import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /** Starts a node with one shard, whose log and databases agree unless a test changes them. */
@@ -181,6 +182,18 @@ final class HistoryCheckTest implements Waiter {
 
     assertThat(replica.shard.admission().fenceError()).isNull();
     assertThat(check.mayWrite(0)).isFalse();
+  }
+
+  @Test
+  void discardsTheSnapshotsOfALostHistoryBeforeArchiving() throws Exception {
+    catalog.save(
+        new RecoveryTables.Snapshot(HashRange.ALL, 5_000, List.of()), new Incarnation(1, 7));
+    recover(new Recovery(1_000, 1_001, 9_000, 1, Map.of(), false, false));
+
+    check.step();
+
+    assertOpen();
+    assertThat(catalog.snapshots()).isEmpty();
   }
 
   @Override
