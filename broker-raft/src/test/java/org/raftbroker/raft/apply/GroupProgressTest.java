@@ -9,12 +9,14 @@ import static org.raftbroker.raft.TestStore.publish;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -179,27 +181,13 @@ final class GroupProgressTest {
   @Test
   void wakesTheLeaderWheneverASubjectsMessagesChange() {
     createOrdered();
-    store.apply(
-        Command.replaceRetention(
-            1,
-            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1)),
-            false));
 
     for (Command change :
         List.of(publish(ORDERS, 1), publish(ORDERS, 1), Command.purgeSubject(ORDERS, 2))) {
       assertThat(store.apply(change).changes().groups().wakeups()).containsExactly(wakeup());
     }
 
-    store.nowMillis += 1_000;
-    store.apply(Command.expire(9));
-    assertThat(
-            store
-                .apply(Command.applyRetention(List.of(ORDERS), List.of()))
-                .changes()
-                .groups()
-                .wakeups())
-        .as("forgotten")
-        .containsExactly(wakeup());
+    assertThat(forgetSubject().changes().groups().wakeups()).containsExactly(wakeup());
   }
 
   @Test
@@ -279,6 +267,105 @@ final class GroupProgressTest {
     assertThat(failedIds()).containsExactly(1L);
   }
 
+  @Test
+  void newGroupGetsAllMatchingMessagesOfItsOwnEntry() {
+    createOrdered();
+    var settings = LogGroupSettings.newBuilder().addSubjects("orders").addSubjects("early").build();
+
+    store.apply(
+        publish(new Subject("early"), 1),
+        publish(ORDERS, 1),
+        new ReplaceGroup("new", 0, new Group("new", settings, 2, 2, 2, 1, 0, Progress.NONE)),
+        publish(ORDERS, 1),
+        publish(new Subject("other"), 9));
+
+    assertThat(requireNonNull(store.reader().group("new")).progress().backlog()).isEqualTo(3);
+  }
+
+  @Test
+  void needsNoArchiveSearchForASubjectCreatedAtItsStartTime() {
+    store.enableArchive();
+    store.apply(publish(ORDERS, 2));
+    store.archiveAll();
+    store.apply(Command.evict(ORDERS, 1, 1, List.of()));
+
+    store.createGroup(LogGroupSettings.newBuilder(), store.nowMillis);
+
+    assertThat(store.cursor(ORDERS).isStarted()).isTrue();
+    assertBacklogAndRemoved(2, 0);
+  }
+
+  @Test
+  void startsAfterTheReservedIdsOfASubjectWithoutMessages() {
+    createOrdered();
+
+    store.apply(Command.reserveIds(ORDERS, 5), publish(ORDERS, 1));
+
+    assertBacklogAndRemoved(1, 0);
+  }
+
+  @Test
+  void resendAfterASeekDoesNotRedeliverOlderMessages() {
+    createOrdered();
+    store.apply(publish(ORDERS, 3));
+    store.advance(deadLetter(ORDERS, 1));
+    store.nowMillis++;
+    store.apply(new ReplaceGroup("g", 1, store.group().withSeek(store.nowMillis, 2)));
+
+    store.advance(Step.resend(ORDERS, 1, 0));
+
+    assertBacklogAndRemoved(1, 0);
+  }
+
+  @Test
+  void lateSettlementCreatesNoCursorForAForgottenSubject() {
+    createOrdered();
+    store.apply(publish(ORDERS, 1), Command.purgeSubject(ORDERS, 1));
+    forgetSubject();
+
+    assertThat(store.advance(Step.ack(ORDERS, 1, 1))).isZero();
+
+    assertThat(store.cursor(ORDERS).isEmpty()).isTrue();
+  }
+
+  @Test
+  void seekDiscardsTheTimersAndFailuresOfItsOwnEntry() {
+    createUnordered();
+    store.apply(publish(ORDERS, 3));
+
+    store.advance(
+        Step.retry(ORDERS, 2, 1, 0, "failed"),
+        Step.defer(ORDERS, 2, 20),
+        Step.of(Step.Kind.SEEK, ORDERS, 1),
+        Step.defer(ORDERS, 1, 10),
+        Step.defer(ORDERS, 3, 30),
+        Step.ack(ORDERS, 1, 1));
+
+    assertThat(store.cursor(ORDERS).timers()).isEqualTo(new Timers(1, 0, 3, 3, 30, 3));
+    assertThat(failedIds()).isEmpty();
+  }
+
+  @Test
+  void purgeLeavesTimersBeyondItsBudgetToTheLeader() {
+    createUnordered();
+    store.apply(publish(ORDERS, 4_098));
+    store.advance(
+        LongStream.rangeClosed(1, 4_096)
+            .mapToObj(id -> Step.defer(ORDERS, id, 9))
+            .toArray(Step[]::new));
+    store.advance(
+        Step.retry(ORDERS, 4_097, 1, 0, "failed"),
+        Step.defer(ORDERS, 4_097, 9),
+        Step.defer(ORDERS, 4_098, 9));
+
+    store.apply(Command.purgeSubject(ORDERS, 4_097));
+    assertBacklogAndRemoved(2, 4_096);
+
+    store.advance(Step.resume(ORDERS, 4_097, 2));
+    assertBacklogAndRemoved(1, 4_097);
+    assertThat(failedIds()).isEmpty();
+  }
+
   private void createOrdered() {
     store.createGroup(LogGroupSettings.newBuilder(), 0);
   }
@@ -314,5 +401,12 @@ final class GroupProgressTest {
         new GroupChanges.CursorKey(1, ORDERS),
         store.reader().pending(store.group(), ORDERS),
         store.reader().subject(ORDERS));
+  }
+
+  private Applied forgetSubject() {
+    var policy = new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1);
+    store.nowMillis += 1_000;
+    store.apply(Command.replaceRetention(1, List.of(policy), false), Command.expire(9));
+    return store.apply(Command.applyRetention(List.of(ORDERS), List.of()));
   }
 }

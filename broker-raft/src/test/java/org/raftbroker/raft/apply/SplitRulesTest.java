@@ -1,6 +1,7 @@
 package org.raftbroker.raft.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.raftbroker.raft.TestStore.deadLetter;
 import static org.raftbroker.raft.TestStore.delayed;
 import static org.raftbroker.raft.TestStore.publish;
 
@@ -25,6 +26,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.TestStore;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.SplitShard;
@@ -158,6 +160,35 @@ final class SplitRulesTest {
 
     assertThat(store.view().allSubjects("", 99)).isEmpty();
     assertThat(store.view().split().isPruning()).isFalse();
+  }
+
+  @Test
+  void parentKeepsItsTotalsButNoCursorOfAMovedSubject() {
+    store.createGroup(LogGroupSettings.newBuilder().setStopOnDeadLetter(true), 0);
+    store.apply(publish(MOVED, 2));
+    store.advance(deadLetter(MOVED, 1));
+
+    List.of(SPLIT, PRUNE, PRUNE).forEach(store::apply);
+
+    assertThat(store.group().progress()).isEqualTo(new Progress(0, 1, 0, 0, 0, null));
+    assertThat(store.view().cursor(store.group(), MOVED).isEmpty()).isTrue();
+    assertThat(store.view().pending(store.group(), MOVED)).isNull();
+  }
+
+  @Test
+  void pruningContinuesWithTheNextGroupIfAGroupIsDeleted() {
+    store.createGroup(LogGroupSettings.newBuilder(), 0);
+    store.advance(deadLetter(MOVED, 1));
+    store.apply(
+        new ReplaceGroup(
+            "a", 0, new Group("a", store.group().settings(), 2, 2, 2, 1, 0, Progress.NONE)),
+        new AdvanceGroup("a", 2, List.of(deadLetter(MOVED, 1))));
+    List.of(SPLIT, PRUNE).forEach(store::apply);
+
+    assertThat(store.result(new ReplaceGroup("a", 2, null))).isOne();
+    List.of(PRUNE, PRUNE).forEach(store::apply);
+
+    assertThat(store.group().progress().deadLetters()).isZero();
   }
 
   private static List<Subject> subjectsIn(HashRange range, int count) {

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.raftbroker.raft.TestStore.expiring;
 import static org.raftbroker.raft.TestStore.publish;
 
+import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -14,13 +16,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.TestStore;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.SubjectState;
 
@@ -129,6 +135,41 @@ final class SubjectRulesTest {
 
     store.archiveAll();
     assertThat(store.state(ORDERS).isArchivedBy(store.view().archive())).isTrue();
+  }
+
+  @Test
+  void limitPassesOnlyTheSubjectsOwnReservedIds() {
+    store.apply(Command.reserveIds(ORDERS, 1), publish(ORDERS, 3));
+
+    store.apply(Command.reserveIds(new Subject("other"), 9), limit(2));
+
+    assertThat(store.state(ORDERS).firstId()).isEqualTo(3);
+  }
+
+  @Test
+  void publishOfALargeMessageEnforcesTheByteLimit() {
+    store.apply(Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, 70_000L)));
+    var large =
+        new AppendBatch(
+            List.of(
+                new NewMessage(ORDERS, ByteString.copyFrom(new byte[70_000]), 0, Map.of(), null)));
+
+    store.apply(large);
+    store.apply(large);
+
+    assertThat(store.state(ORDERS).firstId()).isEqualTo(2);
+  }
+
+  @Test
+  void subjectWithoutItsOwnMaximumAgeAgesWhileItsPolicyHasOne() {
+    var policy =
+        new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 60, 0), false, 0);
+    store.apply(Command.replaceRetention(1, List.of(policy), false), publish(ORDERS, 2));
+    assertThat(agesAfter(maxAge(0))).isTrue();
+
+    store.apply(Command.replaceRetention(2, List.of(), false));
+
+    assertThat(agesAfter(Command.purgeSubject(ORDERS, 1))).isFalse();
   }
 
   /** Returns what an entry would retain that assigns IDs 5 to 10 and then runs the commands. */

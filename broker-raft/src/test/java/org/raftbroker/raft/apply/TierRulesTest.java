@@ -11,10 +11,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.TestStore;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.storage.BacklogRange;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.SubjectState;
@@ -180,6 +184,42 @@ final class TierRulesTest {
       assertThat(old.reader().evictedRanges(ORDERS, 1, 9)).containsExactly(permanent(1, 3));
       assertThat(old.state(ORDERS).isUnchecked(3)).isFalse();
     }
+  }
+
+  @Test
+  void belowLevel3OnlyTheArchiverRemovesPurgedMessages(@TempDir Path directory) {
+    try (var old = new TestStore(directory, FeatureLevel.SPLITS)) {
+      old.enableArchive();
+      old.apply(publish(ORDERS, 2), Command.purgeSubject(ORDERS, 1));
+      old.archiveAll();
+      old.apply(Command.expire(9));
+      assertThat(old.state(ORDERS).isArchiveRemovalDue()).isTrue();
+
+      Applied applied = old.apply(Command.markRemoved(ORDERS, 1));
+
+      assertThat(applied.changes().kept().removed())
+          .containsExactly(new Changes.RemovedRange(ORDERS, 1, 1, 1, 0, 0));
+    }
+  }
+
+  @Test
+  void recoveryGapEntersTheBacklogAsOneId() {
+    store.archiveAll();
+    Recovery recovery = new IdSkip(100, false, 0).decide(store.view(), 0, store.nowMillis, false);
+    store.recover(rules -> rules.recover(recovery, HashRange.ALL, null));
+
+    Applied applied = store.apply(publish(ORDERS, 1));
+
+    assertThat(applied.changes().backlog()).map(BacklogRange::fromId).containsExactly(111L, 112L);
+  }
+
+  @Test
+  void idsSkippedByALegacyRestoreDoNotFillTheBacklog() {
+    store.apply(Command.skipIds());
+
+    store.apply(publish(ORDERS, 1));
+
+    assertThat(store.view().archive().backlogIds()).isEqualTo(2);
   }
 
   private List<KnownSubject> archiveRemovalsDue() {
