@@ -791,6 +791,48 @@
       </build>
     </profile>
     <profile>
+      <!-- Mutation testing. testing/mutate selects the classes and their tests. -->
+      <id>mutate</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.pitest</groupId>
+            <artifactId>pitest-maven</artifactId>
+            <version>1.30.2</version>
+            <configuration>
+              <excludedGroups>slow,system,fuzz</excludedGroups>
+              <!-- Each surviving mutant would repeat all of their seeds. -->
+              <excludedTestClasses>*PropertyTest</excludedTestClasses>
+              <failWhenNoMutations>false</failWhenNoMutations>
+              <!-- For the same reason, the other randomized tests run fewer histories. -->
+              <jvmArgs>-Xmx1g,-XX:+UseSerialGC,-XX:TieredStopAtLevel=1,-Dtests.histories=3,-Djava.io.tmpdir=${mutate.tmpdir}</jvmArgs>
+              <outputFormats>CSV,HTML</outputFormats>
+              <parseSurefireArgLine>false</parseSurefireArgLine>
+              <parseSurefireConfig>false</parseSurefireConfig>
+              <!-- A timeout counts as a kill, so a busy machine must not cause one. -->
+              <timeoutConstant>8000</timeoutConstant>
+              <timeoutFactor>2</timeoutFactor>
+            </configuration>
+            <dependencies>
+              <dependency>
+                <groupId>org.pitest</groupId>
+                <artifactId>pitest-junit5-plugin</artifactId>
+                <version>1.2.3</version>
+              </dependency>
+            </dependencies>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>mutationCoverage</goal>
+                </goals>
+                <phase>process-test-classes</phase>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- Writes a report of each module's own tests to its target/site/jacoco. -->
       <id>coverage</id>
       <properties>
