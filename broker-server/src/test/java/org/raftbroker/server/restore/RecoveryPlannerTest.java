@@ -420,6 +420,29 @@ final class RecoveryPlannerTest {
         .hasMessageContaining("last used by another cluster, old");
   }
 
+  @ParameterizedTest
+  @CsvSource({"'', 0", "old, 4"})
+  void survivorsUseDatabasesWhoseSnapshotIsMissingOrPredatesTheirRecovery(
+      String clusterId, int snapshotHour) throws IOException {
+    ShardRecovery saved =
+        offers(Source.DATABASES, 5).get(0).toBuilder()
+            .setBackupClusterId(clusterId)
+            .setSnapshotMillis(snapshotHour * HOUR)
+            .build();
+    var copy = new SourceReport.Copy(saved, 5 * HOUR, position(5), 0);
+    var planner =
+        new RecoveryPlanner(
+            CONFIG,
+            1,
+            10 * HOUR,
+            List.of(new SourceReport("old", List.of(copy, copy))),
+            List.of(),
+            false);
+
+    assertThat(sources(planner.forSurvivors(recoveredAt(5), "new")))
+        .containsExactly(Source.REPLICA, Source.DATABASES);
+  }
+
   /** Returns the position in a log that has one entry per hour. */
   private static LogPosition position(int hour) {
     return position(0, hour);

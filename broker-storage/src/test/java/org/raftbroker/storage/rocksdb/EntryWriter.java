@@ -125,6 +125,13 @@ public final class EntryWriter {
     return this;
   }
 
+  /** Imports a subject from the archive of another log. */
+  EntryWriter adopt(Subject subject) {
+    archive = new ArchiveState(new Incarnation(2, 7), false);
+    subjects.put(subject, state(subject));
+    return this;
+  }
+
   EntryWriter wakeGroup(Subject subject) {
     wakeups.add(
         new GroupChanges.Wakeup(new GroupChanges.CursorKey(1, subject), null, state(subject)));

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -103,6 +104,14 @@ final class JournalTest {
     assertThat(read(sixth, 99).ranges()).hasSize(6);
     assertThat(store.db.keys(store.db.rows, Rows.numbers(Rows.JOURNAL), Rows.after(Rows.JOURNAL)))
         .hasSize(6);
+  }
+
+  @Test
+  void doesNotClaimTheHistoryOfImportedSubjects() {
+    entry(store, 5).atLevel(FeatureLevel.FIRST).adopt(A).write();
+
+    assertThat(store.reader().journal(JournalPosition.at(4), SubjectPattern.ALL, HashRange.ALL, 9))
+        .isNull();
   }
 
   private void reopen() {

@@ -399,6 +399,13 @@ final class MessageLogTest {
     assertThat(store.log.frameInMemory(1, 1)).isSameAs(Database.NOT_IN_MEMORY);
   }
 
+  @Test
+  void nonBlockingReadReturnsAnInlineFrame() {
+    entry(store, now).append(ORDERS, body(1)).write();
+
+    assertThat(store.log.frameInMemory(1, 1)).isNotNull().isEqualTo(store.log.frame(1, 1));
+  }
+
   /** Writes files of 1,000 messages of 1 KiB. The next {@link #expire} removes the unkept ones. */
   private void publish(int files, IntPredicate isKept) {
     for (int file = 0; file < files; file++) {
