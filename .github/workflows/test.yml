@@ -49,5 +49,3 @@ jobs:
           fetch-depth: 0 # the compatibility checks use the previous release
       - uses: ./.github/actions/setup
       - run: sudo --preserve-env env "PATH=$PATH" HOME=/root .ci/run
-        env:
-          CI_BASE: ${{ github.event.pull_request.base.sha }}

@@ -1,6 +1,7 @@
 package org.raftbroker.testlauncher;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
@@ -85,7 +86,7 @@ final class TestLauncherTest {
 
     @AfterAll
     static void stop() {
-      throw new IllegalStateException("cannot stop");
+      fail("cannot stop");
     }
   }
 

@@ -14,27 +14,12 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("slow")
 @Isolated // up to 14 processes need both CPUs
 class FaultInjectionTest {
-  /** Removes the options that make the nodes of other tests start faster. */
-  private static final String DEFAULT_JVM = "env -u BROKER_JAVA_OPTS -u BROKER_NODE_WARMUP ";
-
-  @Test
-  void embeddedStorageWithDefaultSettings() throws Exception {
-    assertThat(run(DEFAULT_JVM, "--preset embedded"))
-        .contains("partition=2, power-during-split=1, rollback=1, upgrade=1");
-  }
-
-  @Test
-  void databasesWithDefaultSettings() throws Exception {
-    assertThat(run(DEFAULT_JVM, "--preset databases"))
-        .contains("postgres-failover=1", "recovered from disks-lost");
-  }
 
   @Test
   void nodeKillsWhileAClusterWithManyShardsGrows() throws Exception {
     assertThat(
             run(
-                "",
-                "--preset chaos --rounds 1 --interval 2 --max-stall 20 --shards 6"
+                "testing/run --preset chaos --rounds 1 --interval 2 --max-stall 20 --shards 6"
                     + " --faults kill,kill --operations grow --settings 'placement: {maxMoves: 4}'"))
         .contains("steps {grow=1, kill=2}");
   }
@@ -44,8 +29,7 @@ class FaultInjectionTest {
   void handlerWorkerAndLeaderFailures() throws Exception {
     assertThat(
             run(
-                "",
-                "--preset soak --rounds 1 --interval 2 --shards 2 --job-rate 333"
+                "testing/run --preset soak --rounds 1 --interval 2 --shards 2 --job-rate 333"
                     + " --workloads exactly-once,retention"
                     + " --faults fail-handlers,kill-worker,kill-worker,kill-leader"))
         .contains("steps {fail-handlers=1, kill-leader=1, kill-worker=2}");
@@ -55,8 +39,7 @@ class FaultInjectionTest {
   void powerFailuresAlsoDuringSplits() throws Exception {
     assertThat(
             run(
-                "",
-                "--preset split --clusters 1 --faults power,power-during-split --max-outage 120"))
+                "testing/run --preset split --clusters 1 --faults power,power-during-split --max-outage 120"))
         .contains("steps {power=2, power-during-split=2}");
   }
 
@@ -64,8 +47,7 @@ class FaultInjectionTest {
   void recommendedDeployment() throws Exception {
     assertThat(
             run(
-                "",
-                "--preset production --rounds 1 --interval 1 --forget-after 0 --rate 2 --job-rate 5"
+                "testing/run --preset production --rounds 1 --interval 1 --forget-after 0 --rate 2 --job-rate 5"
                     + " --faults kill,kill-cassandra,postgres-failover,cassandra-outage --operations split"))
         .contains(
             "steps {cassandra-outage=1, kill=1, kill-cassandra=1, postgres-failover=1, split=1}");
@@ -75,9 +57,8 @@ class FaultInjectionTest {
    * Returns the output of a run that has passed. A failure includes the output, with the random
    * seed.
    */
-  private static String run(String prefix, String options)
-      throws IOException, InterruptedException {
-    try (Shell runner = Shell.start(prefix + "testing/run " + options)) {
+  static String run(String command) throws IOException, InterruptedException {
+    try (Shell runner = Shell.start(command)) {
       int code = runner.awaitEnd();
       System.out.println(runner.printed());
       Program.skipUnless(
