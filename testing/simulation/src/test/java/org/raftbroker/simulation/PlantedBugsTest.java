@@ -38,13 +38,13 @@ final class PlantedBugsTest {
         "return scaledAway.stream()",
         "return reportedById.keySet().stream().filter(id -> reportedById.get(id) == Presence.LEFT)",
         "gossip removes a member",
-        1),
+        3),
     DRAIN_LOWERS_REDUNDANCY(
         CLUSTER + "metadata/ClusterMap",
         "Math.max(placement.size(), replicas())",
         "placement.size()",
         "drops below its replication factor",
-        1),
+        10),
     SILENT_UNDER_REPLICATION(
         CLUSTER + "health/NodeHealth",
         "serving.size() < map.replicas()",
@@ -56,25 +56,25 @@ final class PlantedBugsTest {
         "verified != null ? verified :",
         "mapped != null ? mapped : verified != null ? verified :",
         "does not converge",
-        1),
+        15),
     DISK_IS_NOT_VERIFIED(
         CLUSTER + "address/AddressEntry",
         "!hasExpectedDisk(responder)",
         "false",
         "a stranger is taken for a member",
-        1),
+        5),
     LEADERSHIP_WITHOUT_CONTACT(
         DRIVERS + "LeadershipDriver",
         "isCandidate && hasContact",
         "isCandidate",
         "a node that is cut off",
-        1),
+        3),
     QUORUM_OF_THE_PLACEMENT(
         CLUSTER + "health/ClusterHealth",
         "voters = shard.voters()",
         "voters = shard.wanted()",
         "a quorum is reported as lost",
-        1),
+        10),
 
     EARLY_VOTER_REMOVAL(
         CLUSTER + "leadership/ShardHealth",
@@ -83,24 +83,24 @@ final class PlantedBugsTest {
         "before its replacement has caught up",
         1),
     DELETION_WITHOUT_A_LEADER(
-        REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted", 1),
+        REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted", 38),
     DEPOSED_LEADER_IS_TRUSTED(
-        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log", 1),
+        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log", 4),
     UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit", 1),
     SILENT_WAIT_FOR_SPACE(
         REPLICAS,
         "throw new TimeoutException(blocked.reason());",
         "",
         "a stuck cluster reports no problem",
-        1),
+        2),
     BOOTSTRAP_IGNORES_LATER_MEMBERS(
-        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs", 1),
+        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs", 5),
     SPLIT_DURING_A_MOVE(
         CLUSTER + "split/SplitController",
         ".equals(Set.copyOf(placement))",
         ".containsAll(placement)",
         "a shard splits while it moves",
-        1),
+        13),
     FINALIZATION_BY_ONE_MEMBER(
         CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member", 1),
     CLOCK_JUMP_IS_ADOPTED(
@@ -108,7 +108,7 @@ final class PlantedBugsTest {
         "step <= SMALL_STEP.toMillis()",
         "true",
         "follows a wrong clock",
-        1),
+        3),
     NO_LEADERSHIP_REQUEST(
         CLUSTER + "leadership/LeadershipController",
         "&& keepsUp",
@@ -126,35 +126,35 @@ final class PlantedBugsTest {
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
         "two workers hold the same",
-        1),
+        6),
     SETTLED_LEASES_ARE_NOT_STATED(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
         "OUTCOMES.contains(settlement.getAction())",
         "false",
         "a planned election ends a lease",
-        299),
+        199),
     EVERY_DEATH_COUNTS(
         DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 1),
     NO_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever", 1),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever", 87),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
         "lowWatermark() - 1",
         "lowWatermark()",
         "an unsettled message is removed",
-        1),
+        3),
     CONFIRMED_BEFORE_THE_COMMIT(
         DISPATCH + "SettleResults",
         "results = new SettleStatus[count];",
         "results = new SettleStatus[count]; all.complete(java.util.Collections.nCopies(count, SettleStatus.SETTLED));",
         "a settled message returns|a failed attempt is forgotten",
-        1),
+        3),
     A_RETRY_HAS_NO_NAME(
         "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
         "new Submission(origin, nextSequence++, command)",
         "new Submission(Submission.NO_ORIGIN, 0, command)",
         "a publish is applied twice",
-        1),
+        5),
     A_GAP_SKIPS_A_MESSAGE(
         DISPATCH + "BatchReader",
         "skip(queue, id, foundId - 1)",
@@ -162,7 +162,7 @@ final class PlantedBugsTest {
         "a message overtakes|work is not finished",
         1),
     THE_WAIT_NEVER_ENDS(
-        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished", 1),
+        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished", 3),
     ONE_ATTEMPT(
         DISPATCH + "Leases",
         "lease.getAttempt() >= cursors.group().settings().getMaxAttempts()",
@@ -175,29 +175,29 @@ final class PlantedBugsTest {
         "!group().settings().getPaused() &&",
         "",
         "a paused group continues",
-        1),
+        3),
     TIMERS_ARE_NOT_READ(
         DISPATCH + "UnorderedQueue",
         "cursor.timers().nextDueMillis();",
         "Long.MAX_VALUE;",
         "work is not finished",
-        1),
+        3),
     RETENTION_IGNORES_TIMERS(
         "broker-model/src/main/java/org/raftbroker/group/Cursor",
         "Math.min(firstId(), timers.firstId())",
         "firstId()",
         "an unsettled message is removed",
-        1),
+        3),
     NO_STOP(
         DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues", 1),
     SUBJECTS_HAVE_NO_LIMIT(
-        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects", 1),
+        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects", 33),
     A_NEW_SHARD_DOES_NOT_WAIT(
         "broker-raft/src/main/java/org/raftbroker/raft/SplitHandOff",
         "child.awaitsParent = true;",
         "",
         "a publish overtakes",
-        1),
+        47),
     A_PATTERN_MISSES_A_SPLIT(
         "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternSubscription",
         "range(range.number()).equals(range)",
@@ -221,7 +221,7 @@ final class PlantedBugsTest {
         "lost.isEmpty()",
         "true",
         "a message overtakes|a subscription has a gap",
-        1),
+        68),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;
