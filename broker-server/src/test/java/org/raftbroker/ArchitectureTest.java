@@ -68,7 +68,8 @@ final class ArchitectureTest {
   static final ArchRule packagesAreListed =
       classes()
           .that()
-          .resideOutsideOfPackages(packages("server proto.. localservers.. testservers.."))
+          .resideOutsideOfPackages(
+              packages("server proto.. localservers.. testservers.. testlauncher"))
           .should()
           .resideInAnyPackage(packages(String.join(" ", TABLE.stringPropertyNames())));
 
