@@ -95,6 +95,15 @@ class FaultReportTest {
     assertThat(root.resolve(PAGE)).content().contains("**Failed**: all checks: FAILED: java");
   }
 
+  /** Regression test: repeating one failed class hid the failure of a shared resource. */
+  @Test
+  void failureOutsideTheClassesInvalidatesAllOfThem() throws Exception {
+    write(".test/given/SecondTest", "2 1 0 1.5");
+    write(".test/given/engine", "0 1 0 1.5");
+
+    assertFails("tests", "FirstTest failed");
+  }
+
   @Test
   void rejectsAnUnexpectedSkip() throws Exception {
     write(".test/skipped.log", "skipped: SecondTest#limits(): needs Envoy");
