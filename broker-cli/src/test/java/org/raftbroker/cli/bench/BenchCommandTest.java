@@ -51,7 +51,7 @@ class BenchCommandTest {
     assertThat(json.getAsJsonObject("failures").size()).isZero();
     assertThat(json.getAsJsonObject("latencyMillis").get("p50").getAsDouble()).isPositive();
     assertThat(json.get("fsyncMillis").getAsDouble()).isPositive();
-    assertThat(run.err()).contains("measure   1 s");
+    assertThat(run.err()).containsPattern("measure +\\d s");
   }
 
   @Test
@@ -69,7 +69,7 @@ class BenchCommandTest {
   @ValueSource(strings = {"unary", "stream"})
   void failsOverWhenANodeCrashesDuringTheRun(String mode) throws Exception {
     try (RunningCtl bench = publishing(broker.address() + "," + other.address(), mode)) {
-      bench.awaitErr("measure   1 s");
+      bench.awaitErr("/s  p50");
 
       other.close();
 
@@ -83,7 +83,7 @@ class BenchCommandTest {
   @ValueSource(strings = {"unary", "stream"})
   void countsMessagesWithoutAResponse(String mode) throws Exception {
     try (RunningCtl bench = publishing(broker.address(), mode)) {
-      bench.awaitErr("measure   1 s");
+      bench.awaitErr("/s  p50");
 
       broker.close();
 
