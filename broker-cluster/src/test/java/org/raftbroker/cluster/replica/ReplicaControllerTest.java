@@ -41,6 +41,38 @@ final class ReplicaControllerTest {
         .containsExactly(Local.WAIT, new TransferLeadership("n4"));
   }
 
+  @Test
+  void failedReplicaKeepsItsDataUntilItHasLeftTheVoters() {
+    assertThat(decideAfterFailure(List.of("n1", "n2", "n3")))
+        .containsOnly(Local.WAIT, Local.RESTART);
+    assertThat(decideAfterFailure(List.of("n2", "n3", "n4"))).contains(Local.DELETE);
+  }
+
+  private Stream<ReplicaAction> decideAfterFailure(List<String> voters) {
+    var health = new ShardHealth("n1", HEALTHY, 0, Map.of(), voters.size());
+    var failed =
+        new ObservedReplica(
+            ReplicaState.FAILED,
+            true,
+            false,
+            false,
+            false,
+            false,
+            0,
+            0,
+            0,
+            voters,
+            Map.of(),
+            health);
+    var seen =
+        new ReplicaController.Observation(
+            failed,
+            List.of("n2", "n3", "n4"),
+            new RaftMembership("n2", voters, false, 0),
+            OptionalLong.empty());
+    return Stream.generate(() -> controller.decide(seen)).limit(10);
+  }
+
   private static Health withFreeBytes(long bytes) {
     return new Health(0, bytes, 100, bytes < 100, 0, true, false, false);
   }

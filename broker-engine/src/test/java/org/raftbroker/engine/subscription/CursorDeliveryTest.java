@@ -25,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
@@ -103,6 +105,24 @@ final class CursorDeliveryTest {
         ReceivingClient.fast(loop).subscribe(delivery, INVOICES, new Start.Earliest());
 
     client.awaitReceived(5);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 15})
+  void continuesAtTheStoredOrLiveMessageThatFoundNoMemory(int id) {
+    publish(ORDERS, 10);
+    ReceivingClient client =
+        ReceivingClient.fast(loop)
+            .withoutRoomFor(id)
+            .subscribe(delivery, ORDERS, new Start.Earliest());
+    client.awaitReceived(Math.min(10, id - 1));
+    publish(ORDERS, 10);
+    client.awaitReceived(id - 1);
+
+    client.allow(ReceivingClient.ALL);
+
+    ReceivingClient.awaitUntil(() -> client.lastId() == 20);
+    assertThat(client.ids()).isEqualTo(ids(1, 20));
   }
 
   @Test

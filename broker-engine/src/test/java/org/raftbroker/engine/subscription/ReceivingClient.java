@@ -26,6 +26,7 @@ public final class ReceivingClient implements Outbound {
 
   // Confined to the loop.
   private long allowed;
+  private long idWithoutRoom;
   private long[] ids = new long[64];
   private int received;
   private int unflushed;
@@ -60,6 +61,12 @@ public final class ReceivingClient implements Outbound {
   /** Returns a client that accepts all messages immediately. */
   public static ReceivingClient fast(EventLoop loop) {
     return new ReceivingClient(loop, ALL);
+  }
+
+  /** Makes the node run out of memory at a message, until {@link #allow}. */
+  ReceivingClient withoutRoomFor(long id) {
+    idWithoutRoom = id;
+    return this;
   }
 
   /** Runs an action on the loop, in the middle of the first batch of messages. */
@@ -164,6 +171,11 @@ public final class ReceivingClient implements Outbound {
   @Override
   public boolean hasRoomFor(StoredMessage message) {
     assertThat(hasRoom).as("message that has room and was not sent").isNull();
+    if (message.id() == idWithoutRoom) {
+      idWithoutRoom = 0;
+      allowed = 0;
+      return false;
+    }
     hasRoom = message;
     return true;
   }

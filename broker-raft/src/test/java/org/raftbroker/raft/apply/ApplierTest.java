@@ -742,6 +742,16 @@ final class ApplierTest {
   }
 
   @Test
+  void failedConditionLeavesTheIdempotencyKeyUnused() {
+    NewMessage keyed = on(ORDERS, content("a", Map.of(), 0));
+    var conditional = new NewMessage(ORDERS, keyed.body(), 0, Map.of(), keyed.idempotency(), 1, 0);
+    assertThat(apply(1, append(conditional))).isEqualTo(ids(Outcome.unexpected(0)));
+    apply(2, append(new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null)));
+
+    assertThat(apply(3, append(conditional))).isEqualTo(ids(2));
+  }
+
+  @Test
   void retryMayCarryAnotherTraceContext() {
     apply(1, append(on(ORDERS, content("a", Map.of("traceparent", "1"), 0))));
 

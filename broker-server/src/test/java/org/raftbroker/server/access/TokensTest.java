@@ -126,6 +126,8 @@ final class TokensTest {
 
     Files.writeString(file, new JWKSet(new RSAKey.Builder(key).keyID("next").build()).toString());
     fromFile.principal(signed("next", claims()), ADDRESS).get(); // reloads the keys
+    now = NOW.plusSeconds(200);
+    assertThat(isWithdrawn.getAsBoolean()).as("use does not prolong the cache entry").isFalse();
     now = NOW.plusSeconds(301);
 
     Awaitility.await().atMost(Duration.ofSeconds(20)).until(isWithdrawn::getAsBoolean);

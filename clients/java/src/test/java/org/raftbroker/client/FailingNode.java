@@ -127,7 +127,9 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
   public void subscribeBatches(SubscribeRequest request, StreamObserver<MessageBatch> response) {
     if (request.getFromId() > 1) {
       var progress = MessageResponse.newBuilder().setProgress(Progress.newBuilder().setHeadId(1));
-      response.onNext(MessageBatch.newBuilder().addMessages(progress).build());
+      var broadcast = message(request.getSubject()).toBuilder().setId(0);
+      response.onNext(
+          MessageBatch.newBuilder().addMessages(progress).addMessages(broadcast).build());
     }
     if (fails()) {
       response.onError(StatusProto.toStatusRuntimeException(failure));

@@ -85,11 +85,15 @@ class RetryTest {
   }
 
   @Test
-  void subscriptionFromAFutureIdResumesAtThatId() throws Exception {
+  void progressAndBroadcastsDoNotMoveTheResumePositionBack() throws Exception {
     try (FailingNode node = FailingNode.failing(1, NO_QUORUM);
         BrokerClient client = withoutRetries(node.address());
         Subscription orders = client.subscribe("orders", StartAt.id(100))) {
-      assertThat(orders.next().getId()).isEqualTo(100);
+      long id;
+      do {
+        id = orders.next().getId();
+      } while (id == 0);
+      assertThat(id).isEqualTo(100);
     }
   }
 

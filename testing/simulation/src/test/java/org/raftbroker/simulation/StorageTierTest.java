@@ -104,6 +104,9 @@ final class StorageTierTest {
     assertThat(join(leader().reads().read(ORDERS, 1, 1 << 20, 0)).messages())
         .extracting(StoredMessage::id)
         .containsExactly(1L);
+    assertThat(join(leader().reads().read(ORDERS, 1, 1 << 20, 0)).completeTo())
+        .as("a replay continues at the lost message")
+        .isOne();
     await(() -> tier.lost().contains(new LostRange(ORDERS, 2, 2)));
   }
 
