@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.admin.GroupSettings;
@@ -41,6 +42,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
+@ResourceLock(Browser.NETWORK_LOCK)
 class BrowserClientTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(10);

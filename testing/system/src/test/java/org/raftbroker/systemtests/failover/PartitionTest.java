@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.MessageHandler;
 import org.raftbroker.client.WorkerOptions;
@@ -32,6 +33,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Browser;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Rejection;
@@ -42,6 +44,7 @@ import org.raftbroker.systemtests.support.Rejection;
  */
 @Tag("system")
 @Tag("slow")
+@ResourceLock(Browser.NETWORK_LOCK)
 class PartitionTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 

@@ -22,6 +22,9 @@ import org.raftbroker.systemtests.monitoring.Yaml;
 
 /** A headless Chromium, controlled with Selenium. Not thread-safe. */
 public final class Browser implements AutoCloseable {
+  /** Held by tests that add network interfaces, upon which Chromium fails its open requests. */
+  public static final String NETWORK_LOCK = "network interfaces";
+
   public static final String TAB = Keys.TAB.toString();
   public static final String ENTER = Keys.ENTER.toString();
   public static final String ESCAPE = Keys.ESCAPE.toString();
