@@ -77,6 +77,8 @@
               <skip>false</skip>
               <includes>
                 <include>**/ClockedScheduler.class</include>
+                <include>**/InMemory.class</include>
+                <include>**/ManualScheduler*.class</include>
                 <include>**/MapSection.class</include>
                 <include>**/RandomMessages.class</include>
                 <include>**/SelfSigned.class</include>

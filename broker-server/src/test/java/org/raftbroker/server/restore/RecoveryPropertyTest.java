@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.raftbroker.config.InMemory;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
@@ -100,7 +101,8 @@ final class RecoveryPropertyTest {
       List<Message> history,
       List<Message> onDisk) {}
 
-  @TempDir Path directory;
+  @TempDir(factory = InMemory.class)
+  Path directory;
 
   static LongStream fewSeeds() {
     return LongStream.rangeClosed(1, 4);
