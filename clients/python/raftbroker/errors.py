@@ -57,7 +57,7 @@ class BrokerError(Exception):
 
     @classmethod
     def of(cls, error: grpc.aio.AioRpcError, node: str) -> BrokerError:
-        trailers = dict(error.trailing_metadata())
+        trailers = dict(iter(error.trailing_metadata()))  # older versions only resemble a mapping
         details = trailers.get("grpc-status-details-bin", b"")
         message = error.details() or "no description"
         broken = error.code() is grpc.StatusCode.INTERNAL and _BROKEN.search(message)

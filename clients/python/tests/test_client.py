@@ -222,3 +222,11 @@ def test_keys_continue_unless_the_clock_jumps(monkeypatch: pytest.MonkeyPatch, j
     after = requests.build("a", "", {}).idempotency_key
 
     assert (before[:-1] == after[:-1]) == continues
+
+
+def test_reads_an_error_with_trailers() -> None:
+    """Regression test: with grpcio 1.66, a KeyError ended the publisher."""
+    trailers = grpc.aio.Metadata(("content-type", "application/grpc"))
+    error = grpc.aio.AioRpcError(grpc.StatusCode.UNAVAILABLE, grpc.aio.Metadata(), trailers, "stopping")
+
+    assert BrokerError.of(error, NOBODY[0]).is_outage
