@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.raftbroker.config.Secret;
 
 /**
@@ -12,6 +13,8 @@ import org.raftbroker.config.Secret;
  * are read. Shared by all sections of the file. Confined to the reading thread.
  */
 final class ConfigReading {
+  private static final Pattern MAY_CONTAIN_PASSWORD = Pattern.compile("(?i):.*@|password=");
+
   private final Map<KeyPath, YamlNode> file;
   private final Environment environment;
   private final Problems problems;
@@ -153,6 +156,8 @@ final class ConfigReading {
   }
 
   private static String shown(KeyPath path, String value) {
-    return path.isSecret() ? "not shown" : ValueFormat.quoted(value);
+    return path.isSecret() || MAY_CONTAIN_PASSWORD.matcher(value).find()
+        ? "not shown"
+        : ValueFormat.quoted(value);
   }
 }

@@ -5,11 +5,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.config.Units;
 
 /** A section of a YAML file, including the environment variables that override it. */
 record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection {
+  /** Matches unescaped passwords too, but not a port that is followed by a parameter with "@". */
+  private static final Pattern URL_WITH_PASSWORD =
+      Pattern.compile("://[^/?#:\\[]*:(?!\\d+[/?,]).*@");
 
   @Override
   public ConfigSection section(String key) {
@@ -37,7 +41,12 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
 
   @Override
   public String text(String key, String ifAbsent) {
-    return value(key, ifAbsent, "text", Function.identity(), Optional::of);
+    String text = value(key, ifAbsent, "text", Function.identity(), Optional::of);
+    if (!path.key(key).isSecret() && URL_WITH_PASSWORD.matcher(text).find()) {
+      problem(key, "must not contain USER:PASSWORD@, because URLs appear in logs and errors");
+      return ifAbsent;
+    }
+    return text;
   }
 
   @Override

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the exact error messages for invalid configurations. */
 class ConfigProblemsTest {
@@ -523,5 +524,24 @@ class ConfigProblemsTest {
         .skip(1)
         .map(line -> line.substring(2))
         .toList();
+  }
+
+  /** Regression test: the password appeared in the log and in /readyz. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "postgres: {url: 'jdbc:postgresql://app:hunter2@db:5432/broker'}",
+        "postgres: {url: 'jdbc:postgresql://app:hunter2/?#@db/broker'}",
+        "postgres: {url: 'jdbc:postgresql://db/broker?password=hunter2'}",
+        "postgres: 'postgres://app:hunter2@db/broker'",
+        "tracing: {endpoint: 'https://app:hunter2@collector:4318'}",
+        "restore: {from: 's3://key:hunter2@bucket/prefix'}"
+      })
+  void rejectsAPasswordInAUrlWithoutShowingIt(String yaml, @TempDir Path own) throws IOException {
+    Path file = MinimalConfig.with(own, yaml + "\n");
+
+    assertThatThrownBy(() -> NodeConfig.load(file, Map.of()))
+        .hasMessageContaining("is not shown")
+        .hasMessageNotContaining("hunter2");
   }
 }
