@@ -11,6 +11,7 @@ import org.msgpack.core.MessagePackException;
 import org.msgpack.core.MessagePacker;
 import org.msgpack.core.MessageUnpacker;
 import org.msgpack.value.Value;
+import org.msgpack.value.ValueFactory;
 import org.raftbroker.config.Address;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,6 +64,13 @@ final class SerfConnection implements AutoCloseable {
 
   void setTags(Map<String, String> tags, List<String> removed) throws IOException {
     call("tags", Map.of("Tags", tags, "DeleteTags", removed));
+  }
+
+  /** Returns the name under which this agent appears in {@link #members}. */
+  synchronized String agentName() throws IOException {
+    call("stats", Map.of());
+    Value agent = read().getOrDefault(ValueFactory.newString("agent"), ValueFactory.emptyMap());
+    return SerfMember.text(agent.asMapValue().map(), "name");
   }
 
   synchronized List<SerfMember> members() throws IOException {

@@ -1,6 +1,8 @@
 package org.raftbroker.server.membership.serf;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +11,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePackException;
 import org.raftbroker.cluster.address.Member;
+import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.time.Scheduler;
@@ -21,6 +24,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While the agent is unreachable, the last known state is kept. An agent loses this node's tags
  * when it restarts or reloads its configuration, so they are set again whenever they are missing.
+ * The tags of another running node are never replaced.
  */
 public final class SerfSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(SerfSource.class);
@@ -28,12 +32,15 @@ public final class SerfSource implements MemberSource {
   /** The polling interval, which is also the delay before reconnecting to the agent. */
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
+  private static final int PROBE_TIMEOUT_MILLIS = 1_000;
+
   private final Member self;
   private final String cluster;
   private final SerfConfig config;
   private volatile @Nullable Scheduler thread;
   private volatile boolean isClosed;
   private volatile boolean hasListed;
+  private volatile boolean ownsAgent;
   private volatile @Nullable SerfConnection connection;
 
   /** Creates the source. Agents that announce a member of another cluster are ignored. */
@@ -54,6 +61,7 @@ public final class SerfSource implements MemberSource {
   }
 
   private void poll(Map<String, String> tags, SerfView view) throws IOException {
+    Optional<Member> rival;
     try {
       SerfConnection open = connection;
       if (open == null) {
@@ -63,13 +71,10 @@ public final class SerfSource implements MemberSource {
           disconnect();
           return;
         }
-        open.setTags(tags, List.of(SerfTags.STATE));
         log.atInfo().addKeyValue("agent", config.rpc()).log("connected to the Serf agent");
       }
       List<SerfMember> agents = open.members();
-      if (!isClosed && agents.stream().noneMatch(agent -> SerfTags.advertises(agent, tags))) {
-        open.setTags(tags, List.of(SerfTags.STATE));
-      }
+      rival = claim(open, agents, tags);
       view.onMembers(agents);
       hasListed = true;
     } catch (IOException | MessagePackException e) {
@@ -78,6 +83,48 @@ public final class SerfSource implements MemberSource {
           "no response from the Serf agent at %s (%s); keeping the last known members (membership.serf)"
               .formatted(config.rpc(), e.getMessage()),
           e);
+    }
+    if (rival.isPresent()) {
+      throw new IOException(
+          "the Serf agent at %s belongs to the running node %s (%s); give each node its own agent (membership.serf.rpc)"
+              .formatted(config.rpc(), rival.get().id(), rival.get().grpc()));
+    }
+  }
+
+  /** Sets this node's tags on its agent, or returns the running node that the agent advertises. */
+  private Optional<Member> claim(
+      SerfConnection open, List<SerfMember> agents, Map<String, String> tags) throws IOException {
+    String name = open.agentName();
+    Map<String, String> current =
+        agents.stream()
+            .filter(agent -> agent.name().equals(name))
+            .findAny()
+            .map(SerfMember::tags)
+            .orElse(Map.of());
+    // A crashed node leaves its tags behind, so only its port shows whether it runs.
+    Optional<Member> rival =
+        Member.of(current).filter(other -> !isSelf(other) && isListening(other.grpc()));
+    ownsAgent = rival.isEmpty();
+    if (ownsAgent && !isClosed && !SerfTags.advertise(current, tags)) {
+      open.setTags(tags, List.of(SerfTags.STATE));
+    }
+    return rival;
+  }
+
+  /**
+   * Returns whether a member's address leads to this node, which may have a new ID or host name.
+   */
+  private boolean isSelf(Member other) {
+    return other.grpc().port() == self.grpc().port()
+        && (other.id().equals(self.id()) || other.grpc().equals(self.grpc()));
+  }
+
+  private static boolean isListening(Address address) {
+    try (Socket socket = new Socket()) {
+      socket.connect(new InetSocketAddress(address.host(), address.port()), PROBE_TIMEOUT_MILLIS);
+      return true;
+    } catch (IOException notRunning) {
+      return false;
     }
   }
 
@@ -99,7 +146,7 @@ public final class SerfSource implements MemberSource {
   public void close(boolean permanently) {
     isClosed = true;
     SerfConnection open = connection;
-    if (open != null) {
+    if (open != null && ownsAgent) {
       try {
         open.setTags(
             Map.of(SerfTags.STATE, permanently ? SerfTags.LEFT : SerfTags.STOPPED), List.of());

@@ -59,8 +59,8 @@ final class SerfTags {
     return cluster.equals(tags.get(CLUSTER)) ? Member.of(tags) : Optional.empty();
   }
 
-  /** Returns whether an agent announces a running member with the given tags. */
-  static boolean advertises(SerfMember agent, Map<String, String> tags) {
-    return agent.status().equals("alive") && agent.tags().entrySet().containsAll(tags.entrySet());
+  /** Returns whether an agent's tags announce a running member with the wanted tags. */
+  static boolean advertise(Map<String, String> current, Map<String, String> wanted) {
+    return !current.containsKey(STATE) && current.entrySet().containsAll(wanted.entrySet());
   }
 }

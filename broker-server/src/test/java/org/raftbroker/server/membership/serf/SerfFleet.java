@@ -64,13 +64,17 @@ final class SerfFleet implements Fleet {
   }
 
   Membership membership(Member member, String authKey) {
+    return membership(member, member.id(), authKey);
+  }
+
+  Membership membership(Member member, String agentOwner, String authKey) {
     return new Membership(
         new AddressBook(member, List.of(), System::nanoTime),
         Presence.UNSEEN,
         InstantSource.system(),
         List.of(
             new SerfSource(
-                member, CLUSTER, new SerfConfig(agent(member.id()).rpc(), new Secret(authKey)))));
+                member, CLUSTER, new SerfConfig(agent(agentOwner).rpc(), new Secret(authKey)))));
   }
 
   @Override

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.raftbroker.server.membership.Fleet;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
 /** Tests membership with real Serf agents. */
@@ -136,5 +138,35 @@ final class SerfMembershipTest extends DynamicMembershipTest {
         .isInstanceOf(IOException.class)
         .hasMessageStartingWith("this node's tags total 5")
         .hasMessageContaining("the Serf limit is 512; use shorter host names");
+  }
+
+  /** Regression test: the nodes overwrote each other's tags every second. */
+  @Test
+  void secondNodeReportsAClaimedAgentUntilItsOwnerIsGone() throws Exception {
+    Scheduler scheduler = SystemScheduler.create("membership", 1);
+    Membership observer = serf().start(serf().member("n3"));
+    Member second = serf().member("n2");
+    try (Membership late = serf().membership(second, "n1", SerfAgent.AUTH_KEY)) {
+      try (ServerSocket port = new ServerSocket(0)) {
+        Address address = new Address("127.0.0.1", port.getLocalPort());
+        Membership owner = serf().start(new Member("n1", address, address, address));
+        awaitUp(observer, owner.self());
+
+        late.start(scheduler);
+
+        Awaitility.await()
+            .atMost(TIMEOUT)
+            .until(
+                () ->
+                    scheduler
+                        .tasks()
+                        .problems()
+                        .toString()
+                        .contains("belongs to the running node n1"));
+        assertThat(observer.members()).extracting(MemberView::id).containsExactly("n1", "n3");
+        owner.close();
+      }
+      awaitUp(observer, second);
+    }
   }
 }
