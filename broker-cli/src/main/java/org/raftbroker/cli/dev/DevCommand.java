@@ -72,7 +72,8 @@ public final class DevCommand {
       @Option(
               names = "--settings",
               paramLabel = "FILE",
-              description = "Create the cluster with these additional YAML settings.")
+              description =
+                  "Create the cluster with these additional YAML settings. <port P> stands for P plus the node's number and the port offset.")
           @Nullable Path settings,
       @Option(
               names = "--recover-from-archive",

@@ -21,7 +21,7 @@ import org.raftbroker.cli.framework.Failure;
 
 /** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
 final class LocalCluster {
-  // The startup timeout, sized for slow machines. A typical machine needs a tenth of this time.
+  // How long a startup may make no progress. A typical machine needs a tenth of this time.
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(45);
 
@@ -197,8 +197,8 @@ final class LocalCluster {
           throw failure(each.getKey(), "exited during startup");
         }
       }
-      if (waited.compareTo(bound) > 0) {
-        throw failure(awaited.get(0), "is not ready after " + bound.toSeconds() + " s");
+      if (waited.minus(progress.lastProgress()).compareTo(bound) > 0) {
+        throw failure(awaited.get(0), "is not ready after " + waited.toSeconds() + " s");
       }
       Thread.sleep(POLL.toMillis()); // poll interval
     }

@@ -42,6 +42,7 @@ record LocalNode(Path cluster, int number, int portOffset) {
   private static final int HTTP = 9390;
   private static final Pattern FIRST_GRPC_PORT = Pattern.compile("grpc: 127.0.0.1:(\\d{1,5})");
 
+  private static final Pattern PORT_PLACEHOLDER = Pattern.compile("<port (\\d{1,5})>");
   private static final String HEADER = "# brokerctl dev wrote this file";
   private static final String CONFIG_DRAFT = "broker.yaml.new";
 
@@ -133,7 +134,7 @@ record LocalNode(Path cluster, int number, int portOffset) {
                 .formatted(config(), needed));
       }
     }
-    if (!text.contains(sections)) {
+    if (!text.contains(withPorts(sections))) {
       throw Failure.usage(
           "--settings applies only to a new cluster; edit %s, or use 'dev down --delete'"
               .formatted(config()));
@@ -178,9 +179,15 @@ record LocalNode(Path cluster, int number, int portOffset) {
                     .collect(Collectors.joining()),
                 id(),
                 quoted(directory()),
-                sections);
+                withPorts(sections));
     Path draft = Files.createDirectories(directory()).resolve(CONFIG_DRAFT);
     Files.move(Files.writeString(draft, text), config(), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  private String withPorts(String sections) {
+    return PORT_PLACEHOLDER
+        .matcher(sections)
+        .replaceAll(base -> Integer.toString(port(Integer.parseInt(base.group(1)))));
   }
 
   private String asMember() {

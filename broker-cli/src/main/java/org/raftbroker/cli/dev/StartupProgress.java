@@ -2,7 +2,9 @@ package org.raftbroker.cli.dev;
 
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.cli.framework.Failure;
@@ -14,6 +16,9 @@ final class StartupProgress {
 
   private final Consumer<String> output;
   private final Map<LocalNode, Report> lastReports = new HashMap<>();
+
+  private final Set<String> stages = new HashSet<>();
+  private Duration lastProgress = Duration.ZERO;
 
   private record Report(String reason, Duration waited) {}
 
@@ -28,6 +33,10 @@ final class StartupProgress {
    */
   boolean poll(LocalNode node, Duration waited) {
     String reason = node.whyNotReady().orElse(null);
+    // Numbers are ignored, because a stuck node may count its attempts.
+    if (stages.add(node.id() + String.valueOf(reason).replaceAll("\\d", ""))) {
+      lastProgress = waited;
+    }
     if (reason == null) {
       return true;
     }
@@ -43,5 +52,10 @@ final class StartupProgress {
       output.accept(node.id() + " is not ready yet: " + reason);
     }
     return false;
+  }
+
+  /** Returns when a node last reached a new stage of its startup. */
+  Duration lastProgress() {
+    return lastProgress;
   }
 }

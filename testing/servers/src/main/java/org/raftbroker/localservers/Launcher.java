@@ -9,8 +9,8 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Starts databases for {@code ./quickstart}. They keep running after this program exits. */
-@Command(name = "databases")
+/** Starts servers for {@code ./quickstart}. They keep running after this program exits. */
+@Command(name = "launcher", subcommands = Services.class)
 public final class Launcher {
   /** Exits with code 0 on success, 1 on failure, and 2 if an argument is invalid. */
   public static void main(String[] arguments) {
@@ -39,6 +39,13 @@ public final class Launcher {
       running.get().close();
     }
     System.out.println(running.map(server -> "stopped pid=" + server.pid()).orElse("not running"));
+  }
+
+  @Command(name = "status-postgres", description = "Exits with 1 unless PostgreSQL is running.")
+  int postgresStatus(@Parameters Path directory) throws IOException {
+    boolean isRunning = LocalPostgres.running(directory, Account.DEFAULT).isPresent();
+    System.out.println("PostgreSQL: " + (isRunning ? "running" : "stopped"));
+    return isRunning ? 0 : 1;
   }
 
   @Command(name = "start-cassandra", description = "Starts Cassandra and writes its PID file.")

@@ -27,7 +27,10 @@ import java.util.concurrent.TimeUnit;
  * exits.
  */
 public final class LocalCassandra implements AutoCloseable {
-  /** The startup timeout. A cold start takes 15 s on two idle CPUs, and far longer under load. */
+  /**
+   * How long a starting server may log nothing. A cold start takes 15 s on two idle CPUs, and far
+   * longer under load.
+   */
   private static final Duration START_LIMIT = Duration.ofMinutes(4);
 
   /** The shutdown timeout, which allows for Cassandra's final memtable flush. */
@@ -140,8 +143,13 @@ public final class LocalCassandra implements AutoCloseable {
 
   void awaitResponse() {
     long deadline = System.nanoTime() + START_LIMIT.toNanos();
+    long loggedBytes = 0;
     try {
       while (!responses()) {
+        if (log.toFile().length() > loggedBytes) {
+          loggedBytes = log.toFile().length();
+          deadline = System.nanoTime() + START_LIMIT.toNanos();
+        }
         if (process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
           detach();
           throw new IllegalStateException(
