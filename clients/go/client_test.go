@@ -184,7 +184,7 @@ func TestUnavailableShardRarelyMovesAPublisherThatIsServed(t *testing.T) {
 		p.outbox.inFlight = map[int64]*Pending{1: {subject: "a"}, 2: {subject: "b"}}
 		p.failedOverAt = time.Now().Add(-test.since)
 
-		if _, moves := p.settle([]*contract.PublishResult{test.other, rejected}, false); moves != test.moves {
+		if _, moves := p.settle(&contract.PublishStreamResponse{Results: []*contract.PublishResult{test.other, rejected}}, false); moves != test.moves {
 			t.Errorf("after %s and the result %v, moves = %t", test.since, test.other, moves)
 		}
 	}

@@ -24,7 +24,7 @@ const (
 // outbox tracks a publisher's messages until they are finished, and decides which to send next. It is guarded by the
 // publisher's mutex.
 type outbox struct {
-	// pending holds the unfinished messages in call order, which is also deadline order. The other collections may
+	// pending holds the unfinished messages in call order, in which they also time out. The other collections may
 	// still contain finished messages.
 	pending list.List
 	added   uint64
@@ -86,6 +86,15 @@ func (o *outbox) finish(message *Pending, id int64, err error) {
 	}
 }
 
+// postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines.
+func (o *outbox) postpone(giveUpAt time.Time) {
+	for element := o.pending.Front(); element != nil; element = element.Next() {
+		if message := element.Value.(*Pending); !message.isBorrowed && !message.retryFailed {
+			message.giveUpAt = giveUpAt
+		}
+	}
+}
+
 func (o *outbox) oldest() *Pending { return o.pending.Front().Value.(*Pending) }
 
 func (o *outbox) isEmpty() bool { return o.pending.Len() == 0 }
@@ -122,8 +131,11 @@ func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64
 		}
 		o.announce(subject, frame)
 	}
+	frame.MaxWaitMillis = math.MaxInt32
 	for i := range frame.Messages {
-		o.inFlight[o.sent-int64(i)].frameBytes = frame.bytes
+		message := o.inFlight[o.sent-int64(i)]
+		message.frameBytes = frame.bytes
+		frame.MaxWaitMillis = min(frame.MaxWaitMillis, message.maxWaitMillis(now))
 	}
 	return &frame.PublishStreamRequest, frame.bytes
 }
@@ -237,7 +249,7 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	if pause.awaitsQuota() && !now.Before(o.quotas[failure.Message]) {
 		o.quotas[failure.Message] = pause.until
 	}
-	message.wasRejected = true
+	message.retryFailed, message.wasRejected = message.wasRejected, true
 	o.hold(message)
 }
 

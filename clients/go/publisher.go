@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -92,12 +93,15 @@ type Pending struct {
 	subject    string
 	bytes      int64
 	giveUpAt   time.Time
+	// callDeadline is the deadline of a call's context, or zero.
+	callDeadline time.Time
 
 	// State of the outbox.
 	order       uint64
 	element     *list.Element
 	frameBytes  int64
 	wasRejected bool
+	retryFailed bool
 	// doubts counts the attempts that may have published the message.
 	doubts int
 
@@ -175,6 +179,7 @@ func (p *Publisher) call(ctx context.Context, subject string, body []byte, optio
 		return 0, err
 	}
 	message.isBorrowed = true
+	message.callDeadline, _ = ctx.Deadline()
 	added := ctx.Err() == nil && p.add(message)
 	if added {
 		select {
@@ -347,7 +352,7 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 		}
 		p.client.nodes.report(node, Event{Method: streamMethod, Count: len(response.Results)})
 		follows := response.Leader != node.address && p.client.nodes.follow(response.Leader)
-		failure, moves := p.settle(response.Results, follows)
+		failure, moves := p.settle(response, follows)
 		if failure != nil {
 			p.client.nodes.report(node, Event{Method: streamMethod, Err: failure})
 		}
@@ -358,12 +363,15 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 }
 
 // settle applies a response. It returns a failure to report, and whether to continue on another node.
-func (p *Publisher) settle(results []*contract.PublishResult, follows bool) (reported *Error, moves bool) {
+func (p *Publisher) settle(response *contract.PublishStreamResponse, follows bool) (reported *Error, moves bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	now := time.Now()
 	p.retries.timeouts, p.accepted, p.outbox.failure = 0, true, nil
-	for _, result := range results {
+	if response.Throttled {
+		p.outbox.postpone(now.Add(p.client.nodes.timeout))
+	}
+	for _, result := range response.Results {
 		var failure *Error
 		if result.Error == nil {
 			p.storedAt = now
@@ -454,3 +462,15 @@ func (m *Pending) answer(id int64, err error) {
 }
 
 func (m *Pending) isFinished() bool { return m.request == nil }
+
+// maxWaitMillis returns how long a node may delay the message. A call keeps a tenth of its time for the response.
+func (m *Pending) maxWaitMillis(now time.Time) uint32 {
+	if !m.isBorrowed {
+		return math.MaxInt32
+	}
+	left := m.giveUpAt.Sub(now)
+	if !m.callDeadline.IsZero() {
+		left = min(left, m.callDeadline.Sub(now))
+	}
+	return uint32(min(max(1, left.Milliseconds()/10*9), math.MaxInt32))
+}

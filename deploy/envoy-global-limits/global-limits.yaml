@@ -19,7 +19,7 @@ resources:
           google_grpc:
             target_uri: dns:///ratelimit:8081
             stat_prefix: ratelimit
-      # Counts calls by method and client, as in limits.yaml.
+      # Counts calls by method, and identifies clients as limits.yaml does.
       rate_limits:
         - actions:
             - &method {request_headers: {header_name: ":path", descriptor_key: method}}

@@ -64,7 +64,8 @@ resources:
                 # Matches the node's limit: limits.maxStreamsPerConnection plus 4,000 other calls.
                 max_concurrent_streams: 5000
                 initial_stream_window_size: 262144
-                initial_connection_window_size: 1048576
+                # A throttled stream holds its whole window. This leaves room for other calls beside 63 such streams.
+                initial_connection_window_size: 16777216
                 connection_keepalive:
                   interval: 30s
                   timeout: 10s
@@ -83,7 +84,7 @@ resources:
                       # One line, written when the call ends.
                       json_format:
                         time: "%START_TIME(%Y-%m-%dT%H:%M:%S.%3fZ)%"
-                        method: "%REQ(:PATH)%"
+                        method: "%PATH(NQ)%" # without the query, which may contain a token
                         client: "%DOWNSTREAM_REMOTE_ADDRESS%"
                         certificate: "%DOWNSTREAM_PEER_SUBJECT%"
                         grpc_status: "%GRPC_STATUS(SNAKE_STRING)%"
@@ -107,6 +108,13 @@ resources:
                           - status_code_filter:
                               comparison: {op: EQ, value: {default_value: 507, runtime_key: raftbroker.overflowed}}
                     status_code: 503
+                  # Replaces the transcoder's error with the problem that json-check has found.
+                  - filter:
+                      metadata_filter:
+                        matcher: {filter: raftbroker, path: [{key: problem}], value: {present_match: true}}
+                        match_if_key_not_found: false
+                    body_format_override:
+                      json_format: {code: 3, message: "%DYNAMIC_METADATA(raftbroker:problem)%"}
                   # The other mappers extend the response to rate-limited calls: 429 in HTTP, RESOURCE_EXHAUSTED in gRPC.
                   # JSON clients: the retry delay, in seconds.
                   - filter:
@@ -117,7 +125,7 @@ resources:
                                 op: EQ
                                 value: {default_value: 429, runtime_key: raftbroker.limited}
                           - header_filter:
-                              header: {name: x-envoy-original-path, present_match: true}
+                              header: {name: content-type, string_match: {prefix: application/json}}
                     body: &advice
                       inline_string: too many calls of this method by this client; try again after a second (docs/operations/envoy.md)
                     headers_to_add:
@@ -151,77 +159,8 @@ resources:
                 - name: envoy.filters.http.grpc_web
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_web.v3.GrpcWeb
-                # The transcoder ignores unknown fields, so a misspelled "body" would publish an empty message. Only the
-                # json route enables this filter.
-                - name: known-fields
-                  disabled: true
-                  typed_config:
-                    "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
-                    default_source_code:
-                      inline_string: |
-                        local MESSAGE = "subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis"
-                        local FIELDS = {Publish = MESSAGE, Broadcast = MESSAGE, PublishBatch = "messages " .. MESSAGE,
-                                        PublishStream = "messages resumedSubjects " .. MESSAGE}
-
-                        local function closing_quote(json, at)
-                          repeat
-                            at = json:find('"', at + 1, true)
-                            if not at then return #json end
-                            local before = at - 1
-                            while json:sub(before, before) == "\\" do before = before - 1 end
-                          until (at - before) % 2 == 1
-                          return at
-                        end
-
-                        -- Returns the first key that is neither a field nor a header name. The transcoder checks the syntax.
-                        local function unknown_key(json, fields)
-                          local known, key, in_headers = {}, "", false
-                          for field in fields:gmatch("%a+") do
-                            known[field] = true
-                            known[field:gsub("%u", "_%0"):lower()] = field ~= "expirationSeconds"
-                          end
-                          local at = 1
-                          while at <= #json do
-                            local char = json:sub(at, at)
-                            if char == '"' then
-                              local last = closing_quote(json, at)
-                              key, at = json:sub(at + 1, math.min(last - 1, at + 64)), last
-                            elseif char == "{" then in_headers = key == "headers"
-                            elseif char == "}" then in_headers = false
-                            elseif char == "," then key = ""
-                            elseif char == ":" and not (in_headers or known[key]) then return key end
-                            at = at + 1
-                          end
-                        end
-
-                        function envoy_on_request(call)
-                          local fields = FIELDS[call:headers():get(":path"):match("^/broker.Broker/(%a+)")]
-                          local body = fields and call:body()
-                          local key = body and unknown_key(body:getBytes(0, body:length()), fields)
-                          if key then
-                            local text = "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. fields
-                            call:respond({[":status"] = "400", ["content-type"] = "application/json"},
-                                         '{"code":3,"message":"' .. text .. '"}')
-                          end
-                        end
-                # Accepts protobuf's JSON form (https://protobuf.dev/programming-guides/json) at POST /broker.Broker/METHOD.
-                - name: envoy.filters.http.grpc_json_transcoder
-                  typed_config:
-                    "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_json_transcoder.v3.GrpcJsonTranscoder
-                    # The protobuf descriptor set, generated by the proto/ build.
-                    proto_descriptor: /etc/envoy-contract/raftbroker.protoset
-                    services: [broker.Broker]
-                    auto_mapping: true
-                    convert_grpc_status: true
-                    request_validation_options: {reject_unknown_method: true, reject_unknown_query_parameters: true}
-                    # Fits the highest configurable body size limit (8 MiB) in Base64.
-                    max_request_body_size: &json-bytes 12582912
-                    max_response_body_size: *json-bytes
-                    print_options:
-                      # Stream subscription messages as they arrive, one per line.
-                      stream_newline_delimited: true
-                # At this point, each call has been converted to gRPC, and its path is its method. When the two files
-                # change, Envoy reloads them without a restart and without closing connections.
+                # The limits precede every filter that parses or buffers a request. When these three files change, Envoy
+                # reloads them without a restart and without closing connections.
                 - name: limits
                   config_discovery:
                     config_source:
@@ -241,6 +180,90 @@ resources:
                     type_urls:
                       - type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
                       - type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
+                - name: publish-rate
+                  config_discovery:
+                    config_source:
+                      resource_api_version: V3
+                      path_config_source:
+                        path: /etc/envoy/publish-rate.yaml
+                        watched_directory: {path: /etc/envoy}
+                    type_urls:
+                      - type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                # The transcoder ignores unknown fields, so a misspelled "body" would publish an empty message. It also needs
+                # memory for each value. This filter buffers nothing, so the node can reject an unauthenticated call while
+                # it is still being uploaded. Only the json route enables it.
+                - name: json-check
+                  disabled: true
+                  typed_config:
+                    "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                    default_source_code:
+                      inline_string: |
+                        local MESSAGE = "subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis"
+                        -- The fields at each depth. The keys of deeper objects are header names.
+                        local FIELDS = {Publish = {MESSAGE}, Broadcast = {MESSAGE}, PublishBatch = {"messages", MESSAGE},
+                                        PublishStream = {"messages resumedSubjects maxWaitMillis", MESSAGE}}
+                        local MAX_VALUES = 200000
+                        local NOT_JSON = '!"!"!' -- invalid both inside and outside a string
+
+                        -- Returns a function that takes consecutive chunks, and returns the first problem. The transcoder checks the syntax.
+                        local function scanner(fields)
+                          local known, key, values, depth, at, in_string = {}, "", 0, 0, 1, false
+                          for level, names in ipairs(fields) do
+                            for name in names:gmatch("%a+") do
+                              known[name] = level
+                              if name ~= "expirationSeconds" then known[name:gsub("%u", "_%0"):lower()] = level end
+                            end
+                          end
+                          return function(json)
+                            while at <= #json do
+                              local found = json:find(in_string and '["\\]' or "[\"'{}:,]", at) or #json + 1
+                              local char = json:sub(found, found)
+                              if in_string and #key < 64 then key = key .. json:sub(at, math.min(found - 1, at + 63)) end
+                              at = found + #char
+                              if char == "\\" then key, at = "?", at + 1
+                              elseif char == '"' then key, in_string = in_string and key or "", not in_string
+                              elseif char == "'" then return "JSON strings need double quotes"
+                              elseif char == "{" then key, depth = "", depth + 1
+                              elseif char == "}" then depth = depth - 1
+                              elseif char == "," then key, values = "", values + 1
+                              elseif char == ":" and fields[depth] and known[key] ~= depth then
+                                return "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. fields[depth]
+                              end
+                              if values > MAX_VALUES then
+                                return "the request has more than " .. MAX_VALUES .. " values; send smaller requests"
+                              end
+                            end
+                            at = at - #json
+                          end
+                        end
+
+                        function envoy_on_request(call)
+                          local scan, problem = scanner(FIELDS[call:headers():get(":path"):match("%a*$")] or {}), nil
+                          for chunk in call:bodyChunks() do
+                            problem = problem or scan(chunk:getBytes(0, chunk:length()))
+                            -- A script cannot respond once the headers have passed, so make the transcoder respond.
+                            if problem then
+                              call:streamInfo():dynamicMetadata():set("raftbroker", "problem", problem)
+                              chunk:setBytes(NOT_JSON)
+                            end
+                          end
+                        end
+                # Accepts protobuf's JSON form (https://protobuf.dev/programming-guides/json) at POST /broker.Broker/METHOD.
+                - name: envoy.filters.http.grpc_json_transcoder
+                  typed_config:
+                    "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_json_transcoder.v3.GrpcJsonTranscoder
+                    # The protobuf descriptor set, generated by the proto/ build.
+                    proto_descriptor: /etc/envoy-contract/raftbroker.protoset
+                    services: [broker.Broker]
+                    auto_mapping: true
+                    convert_grpc_status: true
+                    request_validation_options: {reject_unknown_method: true, reject_unknown_query_parameters: true}
+                    # Fits the highest configurable body size limit (8 MiB) in Base64.
+                    max_request_body_size: &json-bytes 12582912
+                    max_response_body_size: *json-bytes
+                    print_options:
+                      # Stream subscription messages as they arrive, one per line.
+                      stream_newline_delimited: true
                 - name: envoy.filters.http.router
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
@@ -273,7 +296,8 @@ resources:
                           path: /broker.Broker/Fetch
                           headers: &grpc
                             - name: content-type
-                              string_match: {prefix: application/grpc}
+                              # The transcoder would treat any other suffix as JSON, without json-check.
+                              string_match: {safe_regex: {regex: 'application/grpc(\+.*|-web(-text)?(\+proto)?)?'}}
                         route:
                           cluster: nodes
                           # No timeout here: the node enforces call deadlines.
@@ -349,9 +373,12 @@ resources:
                           headers:
                             - name: content-type
                               string_match: {prefix: application/json}
+                            # The transcoder accepts other spellings, which the limits and json-check would not recognize.
+                            - name: ":path"
+                              string_match: {safe_regex: {regex: '/broker\.Broker/[A-Za-z]+'}}
                         request_body_buffer_limit: *json-bytes
                         typed_per_filter_config:
-                          known-fields:
+                          json-check:
                             "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.LuaPerRoute
                         route: {cluster: nodes, idle_timeout: 60s}
                       # Pages of any origin can send other content types without a preflight request. So do not accept them as JSON.
@@ -363,4 +390,4 @@ resources:
                             disabled: true
                         direct_response:
                           status: 415
-                          body: {inline_string: "POST with content-type application/json, application/grpc or application/grpc-web\n"}
+                          body: {inline_string: "POST to /broker.Broker/METHOD, without a query, with content-type application/json, application/grpc or application/grpc-web\n"}

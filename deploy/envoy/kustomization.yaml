@@ -19,3 +19,4 @@ configMapGenerator:
     files:
       - limits.yaml
       - global-limits.yaml
+      - publish-rate.yaml

@@ -1,4 +1,5 @@
-# Per-client rate limits for each method. Envoy reloads this file when it changes.
+# Rejects floods of calls before they are buffered or authenticated. Envoy reloads this file when it changes. To limit
+# messages, use publish-rate.yaml.
 #
 # A client is identified by its certificate, if Envoy has verified one (client-certificates.yaml), or else by its
 # address. For IPv6, the /64 prefix is used, because a client usually owns the whole prefix. Tokens in headers do not
@@ -25,56 +26,35 @@ resources:
       token_bucket: {max_tokens: 4294967295, tokens_per_fill: 4294967295, fill_interval: 1s}
       # Each limit appears twice, with the same numbers: for clients with a certificate, and for clients without.
       descriptors:
-        - entries: [{key: method, value: /broker.Broker/Publish}, &certificate {key: certificate}]
-          token_bucket: &publish {tokens_per_fill: 2000, fill_interval: 1s, max_tokens: 4000}
-        - entries: [{key: method, value: /broker.Broker/Publish}, &no-certificate {key: certificate, value: none}, &address {key: masked_remote_address}]
+        # Above the message rate in publish-rate.yaml, so that a client is slowed down before it is rejected.
+        - entries: [{key: kind, value: publish}, &certificate {key: certificate}]
+          token_bucket: &publish {tokens_per_fill: 12000, fill_interval: 1s, max_tokens: 12000}
+        - entries: [{key: kind, value: publish}, &no-certificate {key: certificate, value: none}, &address {key: masked_remote_address}]
           token_bucket: *publish
-        # Up to limits.maxBatchMessages (10,000) messages each.
-        - entries: [{key: method, value: /broker.Broker/PublishBatch}, *certificate]
-          token_bucket: &publish-batch {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
-        - entries: [{key: method, value: /broker.Broker/PublishBatch}, *no-certificate, *address]
-          token_bucket: *publish-batch
-        # Counts opened streams, not the messages on them. Each library client publishes on one stream; limit its
-        # messages with a tenant quota (docs/operations/envoy.md).
-        - entries: [{key: method, value: /broker.Broker/PublishStream}, *certificate]
-          token_bucket: &publish-stream {tokens_per_fill: 100, fill_interval: 1s, max_tokens: 1000}
-        - entries: [{key: method, value: /broker.Broker/PublishStream}, *no-certificate, *address]
-          token_bucket: *publish-stream
-        # Counts opened subscriptions. max_tokens is higher, so that a client can reopen all its subscriptions after it lost its connection.
-        - entries: [{key: method, value: /broker.Broker/Subscribe}, *certificate]
-          token_bucket: &subscribe {tokens_per_fill: 100, fill_interval: 1s, max_tokens: 1000}
-        - entries: [{key: method, value: /broker.Broker/Subscribe}, *no-certificate, *address]
-          token_bucket: *subscribe
-        - entries: [{key: method, value: /broker.Broker/SubscribeBatches}, *certificate]
-          token_bucket: *subscribe
-        - entries: [{key: method, value: /broker.Broker/SubscribeBatches}, *no-certificate, *address]
-          token_bucket: *subscribe
-        - entries: [{key: method, value: /broker.Broker/Fetch}, *certificate]
-          token_bucket: &fetch {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}
-        - entries: [{key: method, value: /broker.Broker/Fetch}, *no-certificate, *address]
-          token_bucket: *fetch
-        # Used by browser and Pull workers. Each worker has one call in flight, with up to 1,000 settlements.
-        - entries: [{key: method, value: /broker.Broker/Settle}, *certificate]
-          token_bucket: &settle {tokens_per_fill: 1000, fill_interval: 1s, max_tokens: 2000}
-        - entries: [{key: method, value: /broker.Broker/Settle}, *no-certificate, *address]
-          token_bucket: *settle
-        - entries: [{key: method, value: /broker.Broker/Pull}, *certificate]
-          token_bucket: *settle
-        - entries: [{key: method, value: /broker.Broker/Pull}, *no-certificate, *address]
-          token_bucket: *settle
-        # Broadcast, IncIdx, Consume, Receive, health, reflection and unknown methods, counted together.
-        - entries: [{key: method, value: other}, *certificate]
-          token_bucket: &other {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
-        - entries: [{key: method, value: other}, *no-certificate, *address]
+        - entries: [{key: kind, value: read}, *certificate]
+          token_bucket: &read {tokens_per_fill: 7000, fill_interval: 1s, max_tokens: 14000}
+        - entries: [{key: kind, value: read}, *no-certificate, *address]
+          token_bucket: *read
+        # New streams, administration, health, reflection and unknown methods. The burst lets a client reopen all its
+        # streams after it has lost its connection.
+        - entries: [{key: kind, value: other}, *certificate]
+          token_bucket: &other {tokens_per_fill: 500, fill_interval: 1s, max_tokens: 3500}
+        - entries: [{key: kind, value: other}, *no-certificate, *address]
           token_bucket: *other
       # These rules select the limit for a call.
       rate_limits:
         - actions:
-            - &method {request_headers: {header_name: ":path", descriptor_key: method}}
+            - &is-publish
+              header_value_match:
+                descriptor_key: kind
+                descriptor_value: publish
+                headers:
+                  - name: ":path"
+                    string_match: &publish-methods {safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|Broadcast|IncIdx)}}
             # Envoy itself sets this header, only if the client has a certificate.
             - &by-certificate {request_headers: {header_name: x-forwarded-client-cert, descriptor_key: certificate}}
         - actions:
-            - *method
+            - *is-publish
             - &without-certificate
               header_value_match:
                 descriptor_key: certificate
@@ -83,14 +63,22 @@ resources:
                 headers: [{name: x-forwarded-client-cert, present_match: true}]
             - &by-address {masked_remote_address: {v4_prefix_mask_len: 32, v6_prefix_mask_len: 64}}
         - actions:
-            - &other-method
+            - &is-read
               header_value_match:
-                descriptor_key: method
-                descriptor_value: other
-                expect_match: false
+                descriptor_key: kind
+                descriptor_value: read
                 headers:
                   - name: ":path"
-                    string_match:
-                      safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|PublishStream|Subscribe|SubscribeBatches|Settle|Pull|Fetch)}
+                    string_match: &read-methods {safe_regex: {regex: /broker\.Broker/(Pull|Settle|Fetch)}}
             - *by-certificate
-        - actions: [*other-method, *without-certificate, *by-address]
+        - actions: [*is-read, *without-certificate, *by-address]
+        - actions:
+            - &is-other
+              header_value_match:
+                descriptor_key: kind
+                descriptor_value: other
+                headers:
+                  - {name: ":path", string_match: *publish-methods, invert_match: true}
+                  - {name: ":path", string_match: *read-methods, invert_match: true}
+            - *by-certificate
+        - actions: [*is-other, *without-certificate, *by-address]

@@ -1086,7 +1086,7 @@ func (x *ListSubscriptionsResponse) GetTotal() int64 {
 type SubscriptionDescription struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// The client's host:port, as this node sees it.
+	// The client's IP address, also behind Envoy. In a secured cluster, PRINCIPAL@ADDRESS.
 	Client string `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
 	NextId int64  `protobuf:"varint,3,opt,name=next_id,json=nextId,proto3" json:"next_id,omitempty"`
 	// The subject's highest ID, as seen by this node.

@@ -19,7 +19,7 @@
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
-//                       ARCHIVE_BACKLOG_FULL
+//                       ARCHIVE_BACKLOG_FULL, RATE_LIMITED
 //   UNAVAILABLE         NO_QUORUM, TIMED_OUT, CONFLICT, SHUTTING_DOWN, OVERLOADED, REPLICA_UNAVAILABLE
 //                       (the request may have taken effect;
 //                       with the same idempotency key, a repeated publish happens only once)
@@ -515,8 +515,11 @@ type PublishStreamRequest struct {
 	// Fenced subjects to accept again, starting with this frame. List a subject once all of its earlier messages on this
 	// stream have results. Subjects that are not fenced are ignored.
 	ResumedSubjects []string `protobuf:"bytes,2,rep,name=resumed_subjects,json=resumedSubjects,proto3" json:"resumed_subjects,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// How long a rate limit may delay these messages before they fail with RATE_LIMITED. The default is 25 s with
+	// unordered results, and otherwise unlimited.
+	MaxWaitMillis uint32 `protobuf:"varint,3,opt,name=max_wait_millis,json=maxWaitMillis,proto3" json:"max_wait_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PublishStreamRequest) Reset() {
@@ -563,13 +566,23 @@ func (x *PublishStreamRequest) GetResumedSubjects() []string {
 	return nil
 }
 
+func (x *PublishStreamRequest) GetMaxWaitMillis() uint32 {
+	if x != nil {
+		return x.MaxWaitMillis
+	}
+	return 0
+}
+
 type PublishStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Results of the oldest in-flight messages, in request order, unless they have a sequence.
 	Results []*PublishResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// A leader hint, as in PublishResponse. To preserve message order, close this stream and read the remaining results
 	// before opening a stream to the leader.
-	Leader        string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	// Set about once per second, on a response without results, while a rate limit delays the client. Only
+	// streams with unordered results receive it.
+	Throttled     bool `protobuf:"varint,3,opt,name=throttled,proto3" json:"throttled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -616,6 +629,13 @@ func (x *PublishStreamResponse) GetLeader() string {
 		return x.Leader
 	}
 	return ""
+}
+
+func (x *PublishStreamResponse) GetThrottled() bool {
+	if x != nil {
+		return x.Throttled
+	}
+	return false
 }
 
 type PublishResult struct {
@@ -1339,7 +1359,7 @@ type Worker struct {
 	// The name of the group.
 	Group string `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	// A human-readable worker name that appears in dead letters, such as host and process ID. At most 128 bytes. Defaults
-	// to the worker's address.
+	// to the worker's principal and IP address.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// The maximum number of batches in flight: 1 to 10,000; 0 means 1. A batch counts toward the limit until the worker
 	// settles its last message or reports a failure. This also applies after the lease has expired, so a hung worker
@@ -2293,13 +2313,15 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\x13PublishBatchRequest\x122\n" +
 	"\bmessages\x18\x01 \x03(\v2\x16.broker.PublishRequestR\bmessages\"G\n" +
 	"\x14PublishBatchResponse\x12/\n" +
-	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\"u\n" +
+	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\"\x9d\x01\n" +
 	"\x14PublishStreamRequest\x122\n" +
 	"\bmessages\x18\x01 \x03(\v2\x16.broker.PublishRequestR\bmessages\x12)\n" +
-	"\x10resumed_subjects\x18\x02 \x03(\tR\x0fresumedSubjects\"`\n" +
+	"\x10resumed_subjects\x18\x02 \x03(\tR\x0fresumedSubjects\x12&\n" +
+	"\x0fmax_wait_millis\x18\x03 \x01(\rR\rmaxWaitMillis\"~\n" +
 	"\x15PublishStreamResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"e\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1c\n" +
+	"\tthrottled\x18\x03 \x01(\bR\tthrottled\"e\n" +
 	"\rPublishResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +

@@ -19,7 +19,7 @@
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
-//                       ARCHIVE_BACKLOG_FULL
+//                       ARCHIVE_BACKLOG_FULL, RATE_LIMITED
 //   UNAVAILABLE         NO_QUORUM, TIMED_OUT, CONFLICT, SHUTTING_DOWN, OVERLOADED, REPLICA_UNAVAILABLE
 //                       (the request may have taken effect;
 //                       with the same idempotency key, a repeated publish happens only once)

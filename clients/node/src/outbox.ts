@@ -10,6 +10,8 @@ const FRAME_BYTES = 512 << 10;
 /** Limits the subjects that a frame resumes without having messages for them. */
 const FRAME_RESUMPTIONS = 100;
 
+const FOREVER = 2 ** 31 - 1;
+
 type OnFinish = (result: number | BrokerError) => void;
 
 export interface Pending {
@@ -18,9 +20,10 @@ export interface Pending {
   readonly subject: string;
   readonly order: number;
   readonly bytes: number;
-  readonly giveUpAt: number;
+  giveUpAt: number;
   frameBytes: number;
   wasRejected?: boolean;
+  retryFailed?: boolean;
   /** The number of attempts that may have published the message. */
   doubts: number;
 }
@@ -28,6 +31,7 @@ export interface Pending {
 export interface Frame {
   readonly messages: PublishRequest[];
   readonly resumedSubjects: string[];
+  maxWaitMillis: number;
   bytes: number;
 }
 
@@ -57,12 +61,14 @@ function shiftWhile(messages: Pending[], take: (message: Pending) => boolean): v
  */
 export class Outbox {
   /**
-   * The unfinished messages in call order, which is also deadline order. The other collections may
+   * The unfinished messages in call order, in which they also time out. The other collections may
    * still contain finished messages.
    */
   readonly pending = new Set<Pending>();
   /** Why the previous stream ended, or undefined if a node has responded since. */
   failure: BrokerError | undefined;
+  /** Whether the messages are `Client.publish` calls, which never outlive their timeout. */
+  holdsCalls = false;
   private added = 0;
   private unsent: Pending[] = [];
   private readonly paused = new Map<string, Pause>();
@@ -106,6 +112,13 @@ export class Outbox {
     this.pending.forEach((message) => this.finish(message, failure));
   }
 
+  /** Moves the deadline of the messages that only wait for a rate limit. */
+  postpone(giveUpAt: number): void {
+    for (const message of this.pending) {
+      message.giveUpAt = this.holdsCalls || message.retryFailed ? message.giveUpAt : giveUpAt;
+    }
+  }
+
   /** Fails overdue messages with the last failure, unless that would hide that they may have been published. */
   expire(now: number, node: string): void {
     for (const message of this.pending) {
@@ -122,7 +135,7 @@ export class Outbox {
 
   /** Returns the next frame, whose size is 0 if there is nothing to send. */
   nextFrame(now: number): Frame {
-    const frame: Frame = { messages: [], resumedSubjects: [], bytes: 0 };
+    const frame: Frame = { messages: [], resumedSubjects: [], maxWaitMillis: FOREVER, bytes: 0 };
     for (const [subject, pause] of this.mayRetry ? this.due(now) : []) {
       if (!this.inFlightBySubject.has(subject) && this.mayRetry) {
         this.resume(subject, pause, frame);
@@ -134,7 +147,13 @@ export class Outbox {
         this.announce(subject, frame);
       }
     }
-    frame.messages.forEach((_, i) => (this.inFlight.get(this.sent - i)!.frameBytes = frame.bytes));
+    frame.messages.forEach((_, i) => {
+      const message = this.inFlight.get(this.sent - i)!;
+      message.frameBytes = frame.bytes;
+      // A call keeps a tenth of its time for the response.
+      const millis = this.holdsCalls ? Math.floor(0.9 * (message.giveUpAt - now)) : FOREVER;
+      frame.maxWaitMillis = Math.min(frame.maxWaitMillis, Math.max(1, millis));
+    });
     return frame;
   }
 
@@ -217,6 +236,7 @@ export class Outbox {
           this.quotas.set(pause.quota, pause.until);
         }
         pause.held.push(message);
+        message.retryFailed = !!message.wasRejected;
         message.wasRejected = true;
         message.doubts -= failure.isOutage ? 0 : 1;
         return;

@@ -152,6 +152,7 @@ export class Publisher {
    */
   call(request: PublishRequest, signal: AbortSignal | undefined): Promise<number> {
     signal?.throwIfAborted();
+    this.outbox.holdsCalls = true;
     if (this.closing) {
       throw BrokerError.local(this.address, Code.Canceled, "the client is closed");
     }
@@ -316,12 +317,15 @@ export class Publisher {
   }
 
   /** Applies a response, and returns whether to continue on another node. */
-  private settle({ results, leader }: PublishStreamResponse, attempt: Attempt): boolean {
+  private settle({ results, leader, throttled }: PublishStreamResponse, attempt: Attempt): boolean {
     attempt.report(results.length);
     this.retries.timeouts = 0;
     this.accepted = true;
     this.outbox.failure = undefined;
     const now = performance.now();
+    if (throttled) {
+      this.outbox.postpone(now + this.nodes.timeoutMillis);
+    }
     let outage, rejection;
     for (const result of results) {
       const failure = result.error && BrokerError.refusal(result.error, this.address);

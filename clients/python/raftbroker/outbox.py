@@ -20,6 +20,9 @@ from raftbroker.retries import FIRST_PAUSE
 _FRAME_BYTES = 512 << 10
 """Limits the total message size per frame. A larger message gets its own frame."""
 
+_MAX_WAIT_MILLIS = 2**31 - 1
+"""How long a rate limit may delay a streamed message."""
+
 _FRAME_RESUMPTIONS = 100
 """Limits the subjects that a frame resumes without having messages for them."""
 
@@ -35,6 +38,7 @@ class Pending:
     receipt: Receipt | None
     frame_size: int = 0
     was_rejected: bool = False
+    retry_failed: bool = False
     doubts: int = 0  # the attempts that may have published the message
 
 
@@ -67,7 +71,7 @@ class Outbox:
 
     def __init__(self, on_finish: Callable[[Pending, int | BrokerError], None]) -> None:
         self._on_finish = on_finish
-        # The unfinished messages in call order, which is also deadline order. The other collections may still contain
+        # The unfinished messages in call order, in which they also time out. The other collections may still contain
         # finished messages.
         self.pending: OrderedDict[Pending, None] = OrderedDict()
         self._paused: OrderedDict[str, _Pause] = OrderedDict()
@@ -104,6 +108,12 @@ class Outbox:
         for message in list(self.pending):
             self.finish(message, failure)
 
+    def postpone(self, give_up_at: float) -> None:
+        """Moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines."""
+        for message in self.pending:
+            if message.receipt and not message.retry_failed:
+                message.give_up_at = give_up_at
+
     def expire(self, now: float, node: str) -> None:
         """Fails overdue messages with the last failure, unless that would hide that they may have been published."""
         while (message := next(iter(self.pending), None)) and now >= message.give_up_at:
@@ -122,8 +132,12 @@ class Outbox:
             self._unsent.popleft()
         while self._resumed and frame.size and len(frame.request.resumed_subjects) < _FRAME_RESUMPTIONS:
             frame.request.resumed_subjects.append(self._resumed.pop())
-        for i in range(len(frame.request.messages)):
-            self.in_flight[self._sent - i].frame_size = frame.size
+        messages = [self.in_flight[self._sent - i] for i in range(len(frame.request.messages))]
+        for message in messages:
+            message.frame_size = frame.size
+        # A call keeps a tenth of its time for the response.
+        left = min((message.give_up_at for message in messages if not message.receipt), default=math.inf) - now
+        frame.request.max_wait_millis = int(min(max(1, 0.9 * left * 1000), _MAX_WAIT_MILLIS))
         return frame.request, frame.size
 
     def _due(self, now: float) -> list[tuple[str, _Pause]]:
@@ -183,7 +197,7 @@ class Outbox:
                 if pause.quota and now >= self._quotas.get(pause.quota, now):
                     self._quotas[pause.quota] = pause.until
                 pause.held.append(message)
-                message.was_rejected = True
+                message.retry_failed, message.was_rejected = message.was_rejected, True
                 message.doubts -= not failure.is_outage
                 return
         self.finish(message, failure or result.id)

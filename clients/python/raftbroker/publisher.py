@@ -294,6 +294,8 @@ class Publisher:
         self._nodes.report(node, Event("PublishStream", node.address, len(response.results)))
         self._retries.timeouts, self._accepted, self._outbox.failure = 0, True, None
         now = time.monotonic()
+        if response.throttled:
+            self._outbox.postpone(now + self._nodes.timeout)
         outage = rejection = None
         for result in response.results:
             failure = BrokerError.refusal(result.error, node.address) if result.HasField("error") else None

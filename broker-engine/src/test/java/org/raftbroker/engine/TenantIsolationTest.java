@@ -42,6 +42,7 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.time.ManualScheduler;
 
 /**
  * Tests the limits on one tenant's impact on a shard, with the real store, rules, dispatcher and
@@ -205,7 +206,7 @@ final class TenantIsolationTest {
                         .addSubjects("acme.>")
                         .setMaxStoredBytes(1_000))
                 .build());
-    Quotas quotas = new Quotas(() -> policy, () -> 0);
+    Quotas quotas = new Quotas(() -> policy, new ManualScheduler());
     Subject subject = new Subject("acme.a");
     createGroups(1);
     leader.publish(Stream.of(subject.name()));

@@ -4,8 +4,8 @@ import static org.raftbroker.config.ConfigSection.MIB;
 
 /**
  * The division of a node's memory, in bytes. Each budget is for the whole node, regardless of the
- * shard count. The heap budgets add up to seven eighths of the heap; the rest is for the JVM's and
- * the libraries' own objects, and for garbage.
+ * shard count. The heap budgets add up to at most seven eighths of the heap, and fit into its old
+ * generation; the rest is for the JVM's and the libraries' own objects, and for garbage.
  *
  * @param settings the three budgets that an operator can set: the log cache, the subscription cache
  *     and the pending publishes
@@ -13,6 +13,7 @@ import static org.raftbroker.config.ConfigSection.MIB;
  * @param groups the subjects and leases of consumer groups
  * @param payloads messages on their way to workers
  * @param archive batches on their way to the databases
+ * @param archiveReads responses on their way from Cassandra
  * @param connections the state of idle connections
  * @param calls open calls and their buffered requests, which are partly in direct memory
  * @param responses unread responses, which are in direct memory only
@@ -23,36 +24,49 @@ public record MemoryPlan(
     long groups,
     long payloads,
     long archive,
+    long archiveReads,
     long connections,
     long calls,
     long responses) {
-  // Relative weights. In the smallest node with embedded storage, each unit is one MiB.
+  // Relative weights.
   private static final int STORE = 28;
   private static final int GROUPS = 24;
   private static final int PAYLOADS = 16;
   private static final int ARCHIVE = 28;
+  private static final int ARCHIVE_READS = 12;
   private static final int CONNECTIONS = 24;
   private static final int CALLS = 44;
 
-  /** Divides the heap that the settings leave free. */
-  public static MemoryPlan of(long heapBytes, long settings, boolean hasArchive) {
+  /**
+   * Divides the heap that the settings leave free.
+   *
+   * @param oldBytes the capacity of the old generation. With more live data, every collection is a
+   *     full collection
+   */
+  public static MemoryPlan of(long heapBytes, long oldBytes, long settings, boolean hasArchive) {
     int archive = hasArchive ? ARCHIVE : 0;
+    int archiveReads = hasArchive ? ARCHIVE_READS : 0;
     long unit =
-        (heapBytes / 8 * 7 - settings)
-            / (STORE + GROUPS + PAYLOADS + archive + CONNECTIONS + CALLS);
+        (plannedBytes(heapBytes, oldBytes) - settings)
+            / (STORE + GROUPS + PAYLOADS + archive + archiveReads + CONNECTIONS + CALLS);
     return new MemoryPlan(
         settings,
         STORE * unit,
         GROUPS * unit,
         PAYLOADS * unit,
         archive * unit,
+        archiveReads * unit,
         CONNECTIONS * unit,
         CALLS * unit,
         heapBytes / 4);
   }
 
-  public static long maxSettings(long heapBytes) {
-    return heapBytes / 3 * 2;
+  private static long plannedBytes(long heapBytes, long oldBytes) {
+    return Math.min(heapBytes / 8 * 7, oldBytes / 16 * 15);
+  }
+
+  public static long maxSettings(long heapBytes, long oldBytes) {
+    return Math.min(heapBytes / 3 * 2, plannedBytes(heapBytes, oldBytes) / 5 * 4);
   }
 
   public static long defaultLog(long heapBytes) {

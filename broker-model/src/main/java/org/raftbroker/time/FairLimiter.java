@@ -64,14 +64,35 @@ public final class FairLimiter {
         Runnable::run, (own, total) -> own < capacity - total, Integer.MAX_VALUE);
   }
 
+  /** Returns a limiter like {@link #shared} that always admits a key that holds nothing. */
+  public static FairLimiter sharedAboveOnePermit(long capacity) {
+    return new FairLimiter(
+        Runnable::run, (own, total) -> own == 0 || own < capacity - total, Integer.MAX_VALUE);
+  }
+
   /** Returns a permit that is not acquired yet. */
   public Permit permit(String key, long weight) {
     return new Permit(key, Math.max(1, weight));
   }
 
+  /**
+   * Returns a permit that is held even above the limit, for work that already uses its resources.
+   */
+  public synchronized Permit force(String key, long weight) {
+    Permit permit = permit(key, weight);
+    var unused = permit.grant(accounts.computeIfAbsent(key, absent -> new Account()));
+    return permit;
+  }
+
   /** Returns the weight of all permits that are held. */
   public synchronized long weight() {
     return totalWeight;
+  }
+
+  /** Returns the weight of the permits that a key holds. */
+  public synchronized long weight(String key) {
+    Account account = accounts.get(key);
+    return account == null ? 0 : account.weight;
   }
 
   /** Returns the number of permits that are waiting. */

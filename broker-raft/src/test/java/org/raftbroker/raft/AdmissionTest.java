@@ -29,6 +29,7 @@ import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.time.ManualScheduler;
 
 final class AdmissionTest {
   private static final SingleCommand RESERVE = Command.reserveIds(ORDERS, 1);

@@ -13,6 +13,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.ManualScheduler;
 
 /** Tests retries and timeouts of the write path in virtual time. */
 final class ShardWriterTest {

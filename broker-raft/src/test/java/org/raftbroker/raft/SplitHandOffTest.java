@@ -22,6 +22,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.ManualScheduler;
 
 /**
  * Splits shard 0 while requests wait. The shards share a store, so IDs show the order across them.

@@ -231,7 +231,13 @@ public final class BrokerNode {
             applied);
     security =
         new Security(
-            config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock::wallTime);
+            config.security(),
+            own,
+            controlPlane.editor(),
+            ratis.shards(),
+            groups,
+            clock::wallTime,
+            new SystemScheduler(loops.next(), scheduler.tasks()));
     ratis.shards().watch(shard -> shard.useTenants(() -> security.policy.get().tenants()));
     dispatchers.useDeadLetterQuota(security.quotas::storeDeadLetter);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);

@@ -51,14 +51,15 @@ final class Security {
       MapEditor editor,
       Shards shards,
       GroupService groups,
-      InstantSource clock) {
+      InstantSource clock,
+      Scheduler timer) {
     this.certificates = own.certificates();
     this.shards = shards;
     this.groups = groups;
     this.policy = new CurrentPolicy(editor);
     this.access =
         new Access(certificates != null, policy, new Tokens(config.issuers(), clock), clock);
-    this.quotas = new Quotas(policy::get, System::nanoTime);
+    this.quotas = new Quotas(policy::get, timer);
   }
 
   void start(Scheduler maintenance) {

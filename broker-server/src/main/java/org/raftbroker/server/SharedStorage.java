@@ -56,7 +56,10 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
     this.checks = scheduler.fork("storage-check", 1);
     this.archive =
         CassandraArchive.connect(
-            config.cassandra(), () -> ArchiveOwnership.expectedOwner(map), scheduler);
+            config.cassandra(),
+            () -> ArchiveOwnership.expectedOwner(map),
+            scheduler,
+            config.memory().archiveReads());
     this.catalog =
         new PostgresCatalog(config.postgres(), config.cluster().name(), config.cluster().shards());
   }

@@ -23,6 +23,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.FairLimiter;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Serves a {@link ScratchShard} on a loopback port, with the node's TLS and authentication. */
@@ -53,7 +54,7 @@ record WarmUpServer(
               groups,
               config.limits(),
               FairLimiter.shared(config.groupCommit().maxPendingBytes()),
-              new Quotas(() -> noTenants, System::nanoTime),
+              new Quotas(() -> noTenants, new SystemScheduler(loops.next())),
               loops,
               unexported,
               MessageTracer.NONE);

@@ -30,6 +30,7 @@ public final class Policy {
   private final Map<String, Tenant> tenantByPrefix = new HashMap<>();
 
   private final Tenants tenants;
+  private final boolean hasRateQuotas;
   private final Map<String, String> clientByName = new HashMap<>();
 
   private record Grant(Action action, SubjectPattern subjects) {}
@@ -52,6 +53,7 @@ public final class Policy {
       prefixes(tenant).forEach(prefix -> tenantByPrefix.put(prefix, tenant));
     }
     tenants = withImplicitTenants();
+    hasRateQuotas = stored.getTenantsList().stream().anyMatch(Policy::hasRateQuota);
     grantsByName.forEach((name, grants) -> clientByName.put(name, client(name, grants)));
   }
 
@@ -137,13 +139,33 @@ public final class Policy {
    * principal cannot gain more resources by obtaining more tokens or certificates.
    */
   public String clientOf(Principal who) {
+    String grantee = granteeOf(who);
+    return clientByName.getOrDefault(grantee, grantee);
+  }
+
+  /** Returns the first of a principal's names to which permissions were granted. */
+  public String granteeOf(Principal who) {
     for (String name : who.names()) {
-      String client = clientByName.get(name);
-      if (client != null) {
-        return client;
+      if (grantsByName.containsKey(name)) {
+        return name;
       }
     }
     return who.isUnrestricted() ? who.name() : "unauthorized";
+  }
+
+  /**
+   * Returns the tenant whose rate quota covers an unvalidated subject name, or "" if there is none.
+   */
+  public String rateLimitedTenantOf(String subject) {
+    Tenant tenant =
+        hasRateQuotas && subject.length() <= Subject.MAX_BYTES
+            ? tenantOf(Subject.accepted(subject))
+            : null;
+    return tenant != null && hasRateQuota(tenant) ? tenant.getName() : "";
+  }
+
+  private static boolean hasRateQuota(Tenant tenant) {
+    return tenant.getMessagesPerSecond() > 0 || tenant.getBytesPerSecond() > 0;
   }
 
   /** Returns whether a single permission allows the action on all of the subjects. */

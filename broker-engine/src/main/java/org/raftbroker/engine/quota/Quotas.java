@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.raftbroker.engine.policy.Policy;
@@ -21,6 +20,7 @@ import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Enforces tenant quotas on this node. Thread-safe; only {@link #count} blocks. Violations fail
@@ -30,40 +30,37 @@ public final class Quotas {
   private static final int PAGE = 1_000;
 
   private final Supplier<Policy> policy;
-  private final LongSupplier nanos;
+  private final Pacer pacer;
   private final Map<String, Usage> usageByTenant = new ConcurrentHashMap<>();
 
-  public Quotas(Supplier<Policy> policy, LongSupplier nanos) {
+  public Quotas(Supplier<Policy> policy, Scheduler scheduler) {
     this.policy = policy;
-    this.nanos = nanos;
+    this.pacer = new Pacer(scheduler);
   }
 
-  /** Checks that the subject's tenant is within its rate limit, without charging it. */
-  public void requireRate(Subject subject) {
+  /** Returns the pacer that enforces rate quotas and the rate limits of clients. */
+  public Pacer pacer() {
+    return pacer;
+  }
+
+  /** Returns the current policy, which defines the tenants. */
+  public Policy policy() {
+    return policy.get();
+  }
+
+  /** Returns the current rate quota of a subject's tenant. */
+  public RateLimit rateOf(Subject subject) {
     Tenant tenant = policy.get().tenantOf(subject);
-    if (tenant != null) {
-      usage(tenant).requireRate(tenant);
-    }
+    return tenant == null
+        ? RateLimit.NONE
+        : new RateLimit(tenant.getMessagesPerSecond(), tenant.getBytesPerSecond());
   }
 
-  /** Charges a request that stores no data. Must be called after {@link #requireRate}. */
-  public void send(Subject subject, MessageLite request) {
-    Tenant tenant = policy.get().tenantOf(subject);
-    if (tenant != null) {
-      usage(tenant).useRate(request.getSerializedSize());
-    }
-  }
-
-  /**
-   * Checks and charges the storage quota for a request that may create its subject. Must be called
-   * after {@link #requireRate}.
-   */
+  /** Checks and charges the storage quota for a request that may create its subject. */
   public void store(Subject subject, MessageLite request) {
     Tenant tenant = policy.get().tenantOf(subject);
     if (tenant != null) {
-      Usage usage = usage(tenant);
-      usage.store(tenant, subject, request.getSerializedSize());
-      usage.useRate(request.getSerializedSize());
+      usage(tenant).store(tenant, subject, request.getSerializedSize());
     }
   }
 
@@ -98,7 +95,7 @@ public final class Quotas {
   }
 
   private Usage usage(Tenant tenant) {
-    return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
+    return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage());
   }
 
   /**

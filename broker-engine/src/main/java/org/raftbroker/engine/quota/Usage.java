@@ -3,29 +3,20 @@ package org.raftbroker.engine.quota;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongSupplier;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.Tenant;
 
 /**
- * One tenant's resource usage: rates and subscriptions on this node, and bytes and subjects across
- * the cluster. Thread-safe.
+ * One tenant's resource usage: subscriptions on this node, and bytes and subjects across the
+ * cluster. Thread-safe.
  */
 final class Usage {
-  /**
-   * Minimum retry delay. With shorter delays, the retries of a throttled tenant would slow down
-   * other tenants.
-   */
-  private static final long MIN_RETRY_MILLIS = 250;
 
   /** The retry delay when a quota stays exhausted until the tenant frees resources. */
   private static final long FULL_RETRY_MILLIS = 5_000;
 
-  private final LongSupplier nanos;
-  private final TokenBucket messages;
-  private final TokenBucket bytes;
   private int subscriptions;
   private long storedBytes;
   private long deadLetterBytes; // part of storedBytes
@@ -35,43 +26,14 @@ final class Usage {
   // The subjects admitted since usage was last counted. The next count may still miss them.
   private final Set<Subject> newSubjects = new HashSet<>();
 
-  Usage(LongSupplier nanos) {
-    this.nanos = nanos;
-    this.messages = new TokenBucket(nanos.getAsLong());
-    this.bytes = new TokenBucket(nanos.getAsLong());
-  }
-
-  synchronized void requireRate(Tenant tenant) {
-    requireRate(tenant, messages, tenant.getMessagesPerSecond(), "messages per second");
-    requireRate(tenant, bytes, tenant.getBytesPerSecond(), "bytes per second");
-  }
-
-  private void requireRate(Tenant tenant, TokenBucket rate, long quota, String unit) {
-    long wait = rate.waitMillis(quota, nanos.getAsLong());
-    if (wait > 0) {
-      throw exceeded(
-          tenant, quota, unit, "reduce the publish rate", Math.max(wait, MIN_RETRY_MILLIS));
-    }
-  }
-
-  synchronized void useRate(int size) {
-    messages.use(1);
-    bytes.use(size);
-  }
-
   synchronized void store(Tenant tenant, Subject subject, int size) {
     if (tenant.getMaxStoredBytes() > 0 && storedBytes >= tenant.getMaxStoredBytes()) {
       throw exceeded(
-          tenant,
-          tenant.getMaxStoredBytes(),
-          "stored bytes",
-          "purge messages, drop dead letters",
-          FULL_RETRY_MILLIS);
+          tenant, tenant.getMaxStoredBytes(), "stored bytes", "purge messages, drop dead letters");
     }
     if (tenant.getMaxSubjects() > 0 && !subjects.contains(subject)) {
       if (subjects.size() >= tenant.getMaxSubjects()) {
-        throw exceeded(
-            tenant, tenant.getMaxSubjects(), "subjects", "delete a subject", FULL_RETRY_MILLIS);
+        throw exceeded(tenant, tenant.getMaxSubjects(), "subjects", "delete a subject");
       }
       subjects.add(subject);
       newSubjects.add(subject);
@@ -103,12 +65,7 @@ final class Usage {
 
   synchronized void subscribe(Tenant tenant) {
     if (tenant.getMaxSubscriptions() > 0 && subscriptions >= tenant.getMaxSubscriptions()) {
-      throw exceeded(
-          tenant,
-          tenant.getMaxSubscriptions(),
-          "subscriptions",
-          "close a subscription",
-          FULL_RETRY_MILLIS);
+      throw exceeded(tenant, tenant.getMaxSubscriptions(), "subscriptions", "close a subscription");
     }
     subscriptions++;
   }
@@ -117,8 +74,7 @@ final class Usage {
     subscriptions--;
   }
 
-  private static BrokerException exceeded(
-      Tenant tenant, long quota, String unit, String fix, long retryMillis) {
+  private static BrokerException exceeded(Tenant tenant, long quota, String unit, String fix) {
     return new BrokerException(
         Reason.QUOTA_EXCEEDED,
         "tenant "
@@ -131,6 +87,9 @@ final class Usage {
             + fix
             + ", or raise it with \"brokerctl tenants set\"",
         Map.of(
-            "tenant", tenant.getName(), BrokerException.RETRY_MILLIS, Long.toString(retryMillis)));
+            "tenant",
+            tenant.getName(),
+            BrokerException.RETRY_MILLIS,
+            Long.toString(FULL_RETRY_MILLIS)));
   }
 }

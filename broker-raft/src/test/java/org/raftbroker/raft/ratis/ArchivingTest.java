@@ -183,7 +183,8 @@ final class ArchivingTest {
             null,
             Duration.ofSeconds(10)),
         () -> new KeyspaceOwner(ARCHIVE_ID, KeyspaceOwner.Claim.OPTIONAL, 1),
-        SystemScheduler.create("test", 1));
+        SystemScheduler.create("test", 1),
+        4 << 20);
   }
 
   private PostgresCatalog openCatalog() {

@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.policy.Principal;
+import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.tls.PeerIdentity;
@@ -117,7 +118,7 @@ public final class Access {
     if (!principal.isUnrestricted()) {
       requirePolicy();
     }
-    Caller caller = new Caller(principal, address, isWithdrawn, this);
+    Caller caller = new Caller(principal, address, isWithdrawn, () -> RateLimit.NONE, this);
     caller.requireUnexpired(Reason.CREDENTIAL_INVALID);
     return caller;
   }

@@ -6,7 +6,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.raftbroker.engine.policy.Principal;
+import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Share;
@@ -20,12 +22,33 @@ import org.raftbroker.proto.admin.Action;
  *
  * @param address the client's IP address, even behind a trusted proxy
  * @param isWithdrawn whether the issuer has withdrawn the signing key of the caller's JWT
+ * @param rateLimit supplies the publish rate that the caller's proxy allows
  */
 public record Caller(
-    Principal principal, String address, BooleanSupplier isWithdrawn, Access access) {
+    Principal principal,
+    String address,
+    BooleanSupplier isWithdrawn,
+    Supplier<RateLimit> rateLimit,
+    Access access) {
   /** Returns the client name used to share a node's resources fairly among callers. */
   public String client() {
     return access.isSecured ? access.policy.get().clientOf(principal) : address;
+  }
+
+  /**
+   * Returns the name that has the rate limit. Unlike {@link #client}, it is never a whole tenant.
+   */
+  public String publisher() {
+    return access.isSecured ? access.policy.get().granteeOf(principal) : address;
+  }
+
+  /** Returns the name by which an operator finds the caller, such as {@code key:shop@10.0.0.7}. */
+  public String identity() {
+    return access.isSecured ? principal.name() + "@" + address : address;
+  }
+
+  public Caller withRateLimit(Supplier<RateLimit> limit) {
+    return new Caller(principal, address, isWithdrawn, limit, access);
   }
 
   public void require(Action action, Subject subject) {

@@ -1,5 +1,7 @@
 package org.raftbroker.server.config;
 
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryType;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,6 +59,15 @@ public record NodeConfig(
   /** The heap size, capped so that the defaults derived from it stay within their ranges. */
   private static final long HEAP_BYTES =
       Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
+
+  /** The old generation is the largest heap pool of every collector. */
+  private static final long OLD_BYTES =
+      ManagementFactory.getMemoryPoolMXBeans().stream()
+          .filter(pool -> pool.getType() == MemoryType.HEAP)
+          .mapToLong(pool -> pool.getUsage().getMax())
+          .filter(max -> max > 0)
+          .max()
+          .orElse(HEAP_BYTES);
 
   /** A placeholder for an unknown member while the configuration is read. Never used afterwards. */
   private static final Member NOBODY =
@@ -141,6 +152,7 @@ public record NodeConfig(
   public MemoryPlan memory() {
     return MemoryPlan.of(
         HEAP_BYTES,
+        OLD_BYTES,
         raft.logMemoryBytes() + delivery.tailBytes() + groupCommit.maxPendingBytes(),
         archive.enabled());
   }
@@ -150,14 +162,14 @@ public record NodeConfig(
    * log replay after a crash, so larger values could cause a crash loop.
    */
   private void checkMemory(ConfigSection yaml) {
-    if (memory().settings() > MemoryPlan.maxSettings(HEAP_BYTES)) {
+    if (memory().settings() > MemoryPlan.maxSettings(HEAP_BYTES, OLD_BYTES)) {
       yaml.section("raft")
           .problem(
               "logMemoryBytes",
               "totals %s MiB with delivery.tailBytes and groupCommit.maxPendingBytes, but the heap allows %s MiB; lower them, or increase BROKER_MEMORY"
                   .formatted(
                       memory().settings() / ConfigSection.MIB,
-                      MemoryPlan.maxSettings(HEAP_BYTES) / ConfigSection.MIB));
+                      MemoryPlan.maxSettings(HEAP_BYTES, OLD_BYTES) / ConfigSection.MIB));
     }
     if (store.writeBufferBytes() > HEAP_BYTES / 2) {
       yaml.section("store")

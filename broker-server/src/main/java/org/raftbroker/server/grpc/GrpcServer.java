@@ -33,6 +33,7 @@ import org.raftbroker.server.grpc.call.ClientCertificates;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.grpc.call.PeersOnly;
+import org.raftbroker.server.grpc.call.ProxyRateLimits;
 import org.raftbroker.server.grpc.call.RequestMarshaller;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.ServiceBinding;
@@ -146,7 +147,8 @@ public final class GrpcServer {
             cause -> ErrorStatus.of(cause).proto());
     this.connections = ConnectionLimit.ofThisProcess(memory.connections(), GrpcServer::isIdle);
     ClientCertificates ofClients = new ClientCertificates(certificates);
-    Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
+    Authentication clients =
+        new Authentication(access, ofClients, connections, new ProxyRateLimits(), loops, observer);
     Function<BindableService, ServerServiceDefinition> standard =
         service -> {
           ServerServiceDefinition definition = service.bindService();

@@ -76,6 +76,8 @@ public final class BrokerMetrics
       counter("broker.publish.bytes", "Body bytes of acknowledged messages");
   private final Timer publishDuration =
       timer("broker.publish.duration", "Publish latency, from arrival to acknowledgement");
+  private final Counter throttled =
+      counter("broker.messages.throttled", "Messages that a rate limit delayed or rejected");
   private final Counter fetched = counter("broker.messages.fetched", "Messages fetched by ID");
   private final Counter fetchedBytes =
       counter("broker.fetch.bytes", "Encoded bytes of messages fetched by ID");
@@ -376,6 +378,11 @@ public final class BrokerMetrics
     published.increment(messages);
     publishedBytes.increment((double) bodyBytes);
     publishDuration.record(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  @Override
+  public void onThrottled(int messages) {
+    throttled.increment(messages);
   }
 
   @Override

@@ -29,6 +29,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.raftbroker.time.FairLimiter;
+import org.raftbroker.time.SystemScheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +66,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   private final EventLoops loops;
   private final ResponseBudget responses;
   private final FairLimiter uploads;
+  private final ThrottleBudget throttled;
   private final int maxRequestBytes;
   private final Function<BrokerException, Status> statuses;
   private final AtomicInteger requestStreams = new AtomicInteger();
@@ -91,8 +93,9 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     this.loops = loops;
     this.maxBytes = maxBytes;
     this.urgentBytes = maxBytes + maxBytes / 4;
-    this.responses = new ResponseBudget(responseBytes, loops);
+    this.responses = new ResponseBudget(responseBytes, new SystemScheduler(loops.next()));
     this.uploads = FairLimiter.shared(maxBytes / 4);
+    this.throttled = new ThrottleBudget(maxBytes);
     this.maxRequestBytes = maxRequestBytes;
     this.statuses = statuses;
   }
@@ -100,6 +103,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   /** Returns the part of the budget from which {@link InboundFlow} reserves large requests. */
   FairLimiter uploads() {
     return uploads;
+  }
+
+  ThrottleBudget throttled() {
+    return throttled;
   }
 
   int maxRequestBytes() {

@@ -2,6 +2,7 @@ package org.raftbroker.server.transport;
 
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -49,9 +50,10 @@ public final class InboundFlow {
   private boolean isWaiting;
   private boolean isHalfClosed;
   private boolean isTrusted;
+  private String publisher = "";
 
   // Volatile, because the health service closes calls from other threads.
-  private volatile FairLimiter.@Nullable Permit permit;
+  private volatile List<FairLimiter.Permit> permits = List.of();
   private volatile @Nullable Future<?> progressCheck;
 
   /** A large request: its index among the stream's requests, its size, and its end offset. */
@@ -90,6 +92,28 @@ public final class InboundFlow {
     advance();
   }
 
+  /** Sets the name under which the call counts in the {@link ThrottleBudget}. */
+  public void setPublisher(String name) {
+    publisher = name;
+  }
+
+  /** Counts a request that waits for a rate limit, until the returned task runs. */
+  public Runnable holdThrottled(long bytes) {
+    return budget
+        .throttled()
+        .hold(publisher, bytes + (call.isStream() ? 0 : MeteredCall.CALL_BYTES));
+  }
+
+  /** Returns whether there is memory for a request to wait for a rate limit. */
+  public boolean hasRoomToWait(long bytes) {
+    return budget.throttled().allowsWait(publisher, bytes);
+  }
+
+  /** Returns whether a stream may read on while its earlier requests wait for a rate limit. */
+  public boolean hasRoomToReadAhead() {
+    return budget.throttled().allowsReadAhead(publisher);
+  }
+
   /** Returns whether the next request is waiting for memory. */
   public boolean isWaiting() {
     return isWaiting;
@@ -97,12 +121,10 @@ public final class InboundFlow {
 
   /** Releases the memory that was reserved for the latest request. Thread-safe. */
   public void releaseMemory() {
-    FairLimiter.Permit held = permit;
+    List<FairLimiter.Permit> held = permits;
     Future<?> check = progressCheck;
-    if (held != null) {
-      permit = null;
-      held.release();
-    }
+    permits = List.of();
+    held.forEach(FairLimiter.Permit::release);
     if (check != null) {
       check.cancel(false);
     }
@@ -151,18 +173,22 @@ public final class InboundFlow {
       onOversized.run();
       return;
     }
-    FairLimiter.Permit next = budget.uploads().permit(call.client(), upload.bytes);
-    permit = next;
+    FairLimiter.Permit own = budget.throttled().upload(publisher, upload.bytes);
+    FairLimiter.Permit shared = budget.uploads().permit(call.client(), upload.bytes);
+    permits = List.of(shared, own);
+    acquire(own, () -> acquire(shared, () -> receive(upload)));
+  }
+
+  private void acquire(FairLimiter.Permit permit, Runnable next) {
     Runnable resume =
         () -> {
-          if (permit != null) { // otherwise, the call has ended
-            receive(upload);
+          if (permits.contains(permit)) { // otherwise, the call has ended
+            next.run();
             advance();
           }
         };
-
-    if (next.acquire(() -> connection.loop().execute(resume))) {
-      receive(upload);
+    if (permit.acquire(() -> connection.loop().execute(resume))) {
+      next.run();
     }
   }
 

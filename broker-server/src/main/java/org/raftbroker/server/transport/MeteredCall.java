@@ -19,7 +19,7 @@ public final class MeteredCall {
   private static final Context.Key<Tracer> CURRENT = Context.key("raftbroker-metered-call");
 
   // Estimated sizes of the gRPC, Netty and handler objects.
-  private static final long CALL_BYTES = 4 << 10;
+  static final long CALL_BYTES = 4 << 10;
   private static final long FRAME_BYTES = 256;
   private static final long SHARD_BYTES = 2 << 10;
 

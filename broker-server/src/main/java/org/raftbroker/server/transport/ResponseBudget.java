@@ -1,5 +1,6 @@
 package org.raftbroker.server.transport;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,6 +14,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Applies backpressure to fetches and subscriptions whose responses are not being read. Such
@@ -22,7 +24,7 @@ import org.raftbroker.message.Reason;
  * for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One
  * connection thus gets up to a third of the budget and one client up to half, which leaves the rest
  * to clients that do read. If a client's stalled calls keep its other calls waiting, the call that
- * has been stalled the longest is reset, unless the client may be unable to resume it.
+ * has been stalled the longest is reset.
  *
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
@@ -46,7 +48,7 @@ public final class ResponseBudget {
    * The polling interval for responses that are waiting for memory. It is short, because a client
    * can read, and thus free, megabytes within one interval.
    */
-  private static final long POLL_MILLIS = 10;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
   /** How long a client may read nothing before its connection is considered stalled. */
   private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -57,11 +59,14 @@ public final class ResponseBudget {
   /** How long a call must have been unread before it may be reset. */
   private static final long RESET_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** Applies instead to a call whose client may be unable to resume it. */
+  private static final long LATE_RESET_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
   /** How long a stalled client is reported as a problem. Covers several scrapes. */
   private static final long PROBLEM_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final long maxBytes;
-  private final EventLoops loops;
+  private final Scheduler timer;
 
   // These fields, and those of flows and reservations, are guarded by this.
   private final Map<String, Long> bytesByClient = new HashMap<>();
@@ -78,8 +83,8 @@ public final class ResponseBudget {
     private final String client;
     private long bytes;
     private volatile @Nullable Reservation lastBlockedFetch;
-    private long lastReadNanos = System.nanoTime();
-    private @Nullable Flow exempt;
+    private long lastReadNanos = Long.MIN_VALUE;
+    private @Nullable Flow notResumable;
 
     Flow(String client) {
       this.client = client;
@@ -92,9 +97,9 @@ public final class ResponseBudget {
       Runnable onGranted,
       @Nullable Consumer<BrokerException> onStalled) {}
 
-  ResponseBudget(long maxBytes, EventLoops loops) {
+  ResponseBudget(long maxBytes, Scheduler timer) {
     this.maxBytes = maxBytes;
-    this.loops = loops;
+    this.timer = timer;
   }
 
   /**
@@ -102,7 +107,7 @@ public final class ResponseBudget {
    * null.
    */
   public synchronized @Nullable String problem() {
-    return lastStalledClient == null || System.nanoTime() - lastStalledNanos > PROBLEM_NANOS
+    return lastStalledClient == null || timer.nanoTime() - lastStalledNanos > PROBLEM_NANOS
         ? null
         : "%s has stopped reading responses, which delays other calls; check the application"
             .formatted(lastStalledClient);
@@ -120,7 +125,7 @@ public final class ResponseBudget {
   private void poll() {
     List<Runnable> callbacks = new ArrayList<>();
     synchronized (this) {
-      long now = System.nanoTime();
+      long now = timer.nanoTime();
       for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
         var entry = entries.next();
         Reservation reservation = entry.getKey();
@@ -162,7 +167,7 @@ public final class ResponseBudget {
       if (isExhausted || starved.contains(holder.flow.client)) {
         lastStalledClient = holder.flow.client;
         lastStalledNanos = now;
-        if (holder.reset != null) {
+        if (now - holder.lastReadNanos > holder.resetTimeoutNanos) {
           holders.remove(holder);
           holder.reset.accept(notRead(holder, now));
           return;
@@ -182,7 +187,7 @@ public final class ResponseBudget {
   private void schedulePoll() {
     if (!isPollScheduled && !waiters.isEmpty()) {
       isPollScheduled = true;
-      var unused = loops.next().schedule(this::poll, POLL_MILLIS, TimeUnit.MILLISECONDS);
+      timer.schedule(POLL_INTERVAL, this::poll);
     }
   }
 
@@ -199,7 +204,8 @@ public final class ResponseBudget {
   /** The memory reserved for the unread responses of one call. */
   public final class Reservation {
     private Flow flow;
-    private @Nullable Consumer<BrokerException> reset;
+    private final Consumer<BrokerException> reset;
+    private long resetTimeoutNanos = RESET_TIMEOUT_NANOS;
     private volatile long reserved;
     private long lastReadNanos;
     private boolean closed;
@@ -210,16 +216,17 @@ public final class ResponseBudget {
     }
 
     /**
-     * Ensures that the call is never reset. A client's exempt calls count as a separate client, so
-     * that they cannot block its other calls. Must be called before memory is reserved.
+     * Lets the call stall for longer before it is reset. A client's calls of this kind count as a
+     * separate client, so that they cannot block its other calls meanwhile. Must be called before
+     * memory is reserved.
      */
-    public void exemptFromReset() {
+    public void markNotResumable() {
       synchronized (ResponseBudget.this) {
-        if (flow.exempt == null) {
-          flow.exempt = new Flow(flow.client + " (plain subscriptions)");
+        if (flow.notResumable == null) {
+          flow.notResumable = new Flow(flow.client + " (plain subscriptions)");
         }
-        flow = flow.exempt;
-        reset = null;
+        flow = flow.notResumable;
+        resetTimeoutNanos = LATE_RESET_TIMEOUT_NANOS;
       }
     }
 
@@ -257,7 +264,7 @@ public final class ResponseBudget {
     public void await(
         long capacity, Runnable onGranted, @Nullable Consumer<BrokerException> onStalled) {
       synchronized (ResponseBudget.this) {
-        waiters.put(this, new Waiter(capacity, System.nanoTime(), onGranted, onStalled));
+        waiters.put(this, new Waiter(capacity, timer.nanoTime(), onGranted, onStalled));
         if (onStalled != null) {
           flow.lastBlockedFetch = this;
         }
@@ -296,7 +303,7 @@ public final class ResponseBudget {
       if (kept < reserved) {
         synchronized (ResponseBudget.this) {
           resize(kept);
-          flow.lastReadNanos = System.nanoTime();
+          flow.lastReadNanos = timer.nanoTime();
         }
       }
     }
@@ -315,7 +322,7 @@ public final class ResponseBudget {
         holders.remove(this);
       }
       if (size > 0 && holders.add(this)) {
-        lastReadNanos = System.nanoTime();
+        lastReadNanos = timer.nanoTime();
       }
       reserved = size;
       bytes += more;

@@ -15,15 +15,16 @@ import org.raftbroker.config.MemoryPlan;
 
 final class MemoryPlanTest {
   @ParameterizedTest
-  @CsvSource({"216, false", "216, true", "1194, false", "8192, true"})
-  void budgetsFitTheHeapAndDirectMemory(long heapMebibytes, boolean hasArchive) {
+  @CsvSource({"216, 168, false", "216, 168, true", "1194, 1194, false", "8192, 8192, true"})
+  void budgetsFitTheHeapAndDirectMemory(long heapMebibytes, long oldMebibytes, boolean hasArchive) {
     long heap = heapMebibytes << 20;
+    long old = oldMebibytes << 20;
     long defaults =
         MemoryPlan.defaultLog(heap)
             + MemoryPlan.defaultTail(heap)
             + MemoryPlan.defaultPublishes(heap);
-    for (long settings : List.of(17L << 20, defaults, MemoryPlan.maxSettings(heap))) {
-      MemoryPlan plan = MemoryPlan.of(heap, settings, hasArchive);
+    for (long settings : List.of(17L << 20, defaults, MemoryPlan.maxSettings(heap, old))) {
+      MemoryPlan plan = MemoryPlan.of(heap, old, settings, hasArchive);
 
       assertThat(
               settings
@@ -31,9 +32,11 @@ final class MemoryPlanTest {
                   + plan.groups()
                   + plan.payloads()
                   + plan.archive()
+                  + plan.archiveReads()
                   + plan.connections()
                   + plan.calls())
-          .isLessThanOrEqualTo(heap / 8 * 7);
+          .isLessThanOrEqualTo(heap / 8 * 7)
+          .isLessThan(old);
       assertThat(plan.calls() * 5 / 4 + plan.responses() * 3 / 2)
           .as("the hard limits, against the launcher's allowance for network buffers")
           .isLessThan(heap * 3 / 4);

@@ -201,7 +201,7 @@ final class ConsoleTest {
       JsonNode subscriptions = json(get("/api/subscriptions"), 200).at("/n1");
       assertThat(subscriptions.at("/total").asString()).isEqualTo("1");
       assertThat(subscriptions.at("/subscriptions/0/subject").asString()).isEqualTo("orders");
-      assertThat(subscriptions.at("/subscriptions/0/client").asString()).startsWith("127.0.0.1:");
+      assertThat(subscriptions.at("/subscriptions/0/client").asString()).isEqualTo("127.0.0.1");
       assertThat(subscriptions.at("/subscriptions/0/lag").asString()).isEqualTo("0");
     }
   }

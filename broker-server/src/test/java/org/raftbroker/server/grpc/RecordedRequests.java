@@ -12,6 +12,7 @@ import org.raftbroker.server.grpc.call.RequestObserver;
 public final class RecordedRequests implements RequestObserver {
   public final AtomicInteger published = new AtomicInteger();
   public final AtomicLong publishedBytes = new AtomicLong();
+  public final AtomicInteger throttled = new AtomicInteger();
   public final AtomicInteger fetched = new AtomicInteger();
   public final List<Failed> errors = Collections.synchronizedList(new ArrayList<>());
 
@@ -21,6 +22,11 @@ public final class RecordedRequests implements RequestObserver {
   public void onPublished(int messages, long bodyBytes, long nanos) {
     published.addAndGet(messages);
     publishedBytes.addAndGet(bodyBytes);
+  }
+
+  @Override
+  public void onThrottled(int messages) {
+    throttled.addAndGet(messages);
   }
 
   @Override

@@ -18,6 +18,7 @@ import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.MemoryPlan;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
@@ -29,7 +30,9 @@ import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Activity;
+import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
@@ -86,6 +89,7 @@ public final class TestNode implements AutoCloseable {
   private final TestShard unused;
   private final int port;
   private final ManagedChannel channel;
+  private volatile Policy tenants = new Policy(AccessPolicy.getDefaultInstance());
 
   /** Starts a single-node cluster with default limits. */
   public static TestNode alone(Path directory) {
@@ -153,13 +157,13 @@ public final class TestNode implements AutoCloseable {
     var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
     var editor = new MapEditor(map, shards.get(CurrentMap.SHARD)::submit);
     var policy = new CurrentPolicy(editor);
-    var quotas = new Quotas(policy::get, System::nanoTime);
+    var quotas = new Quotas(() -> tenants, scheduler);
     InstantSource clock = InstantSource.system();
     this.server =
         new GrpcServer(
             membership.self().grpc(),
             limits,
-            MemoryPlan.of(224 << 20, 60 << 20, false),
+            MemoryPlan.of(224 << 20, 224 << 20, 60 << 20, false),
             loops,
             new BrokerService(
                 membership,
@@ -222,6 +226,10 @@ public final class TestNode implements AutoCloseable {
 
   public void releasePublishes() {
     replicas.forEach(TestShard::releasePublishes);
+  }
+
+  public void setTenants(Tenant... all) {
+    tenants = new Policy(AccessPolicy.newBuilder().addAllTenants(List.of(all)).build());
   }
 
   public int heldMessages() {

@@ -6,25 +6,18 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.awaitility.Awaitility;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.server.transport.ResponseBudget.Flow;
 import org.raftbroker.server.transport.ResponseBudget.Reservation;
+import org.raftbroker.time.ManualScheduler;
 
 final class ResponseBudgetTest {
   private static final long MAX_BYTES = 54 << 20;
   private static final int LARGEST = 4 << 20;
 
-  private final EventLoops loops = new EventLoops(1);
-  private final ResponseBudget budget = new ResponseBudget(MAX_BYTES, loops);
-
-  @AfterEach
-  void stop() {
-    loops.close(Duration.ofSeconds(5));
-  }
+  private final ManualScheduler timer = new ManualScheduler();
+  private final ResponseBudget budget = new ResponseBudget(MAX_BYTES, timer);
 
   /**
    * Regression test: the budget was divided per connection, so twelve connections using one API key
@@ -66,14 +59,14 @@ final class ResponseBudgetTest {
 
     earlier.forEach(reservation -> reservation.shrinkTo(0));
 
-    assertThat(granted).succeedsWithin(Duration.ofSeconds(20));
+    timer.advance(Duration.ofSeconds(1));
+    assertThat(granted).isDone();
     waiting.close();
     assertThat(budget.bytes()).isZero();
   }
 
   /** Regression test: stalled subscriptions kept their client's whole share forever. */
   @Test
-  @Tag("slow")
   void resetsStalledCallsOfAStarvedClientOnly() {
     Reservation bystander = open(new Flow("other"));
     assertThat(bystander.tryGrowTo(LARGEST)).isTrue();
@@ -84,38 +77,57 @@ final class ResponseBudgetTest {
 
     open(new Flow("shop")).await(LARGEST, () -> granted.complete(true), null);
 
-    assertThat(granted).succeedsWithin(Duration.ofSeconds(30));
+    timer.advance(Duration.ofSeconds(6));
+    assertThat(granted).isDone();
     assertThat(budget.problem()).startsWith("shop has stopped reading");
     assertThat(bystander.capacity()).isEqualTo(LARGEST);
   }
 
-  /** Regression test: a subscriber that cannot resume was reset, and lost messages. */
+  /** Regression test: such a subscriber was reset after a short pause, and lost messages. */
   @Test
-  @Tag("slow")
-  void reportsStalledExemptCallsWithoutResettingThemOrBlockingOthers() {
+  void callsThatCannotResumeMayPauseWithoutBlockingOtherKindsOfCalls() {
     Flow flow = new Flow("shop");
+    Reservation starved = fillWithoutResumption(flow);
+    long held = budget.bytes();
+
+    starved.await(LARGEST, () -> {}, null);
+    timer.advance(Duration.ofSeconds(29));
+
+    assertThat(budget.problem()).isNotNull();
+    assertThat(starved.waitReason()).isNotNull();
+    assertThat(budget.bytes()).isEqualTo(held);
+    assertThat(open(flow).tryGrowTo(LARGEST)).isTrue();
+  }
+
+  /** Regression test: stalled subscribers silenced the healthy subscribers of their client. */
+  @Test
+  void callsThatCannotResumeAreResetOnlyWhileOthersStarve() {
+    Reservation starved = fillWithoutResumption(new Flow("shop"));
+    long held = budget.bytes();
+    timer.advance(Duration.ofHours(1));
+    assertThat(budget.bytes()).isEqualTo(held);
+
+    starved.await(LARGEST, () -> {}, null);
+    timer.advance(Duration.ofSeconds(2));
+
+    assertThat(starved.capacity()).isEqualTo(LARGEST);
+    assertThat(budget.bytes()).as("one call has made room").isEqualTo(held);
+  }
+
+  /** Returns the first call for which no memory is left. */
+  private Reservation fillWithoutResumption(Flow flow) {
     Reservation last;
     do {
       last = open(flow);
-      last.exemptFromReset();
+      last.markNotResumable();
     } while (last.tryGrowTo(LARGEST));
-    long held = budget.bytes();
-
-    last.await(LARGEST, () -> {}, null);
-
-    Awaitility.await()
-        .during(Duration.ofSeconds(1))
-        .atMost(Duration.ofSeconds(30))
-        .until(() -> budget.problem() != null);
-    assertThat(last.waitReason()).isNotNull();
-    assertThat(budget.bytes()).isEqualTo(held);
-    assertThat(open(flow).tryGrowTo(LARGEST)).isTrue();
+    return last;
   }
 
   private Reservation open(Flow flow) {
     CompletableFuture<BrokerException> reset = new CompletableFuture<>();
     Reservation reservation = budget.open(flow, reset::complete);
-    var unused = reset.thenRunAsync(reservation::close, loops.next());
+    var unused = reset.thenRunAsync(reservation::close, timer);
     return reservation;
   }
 

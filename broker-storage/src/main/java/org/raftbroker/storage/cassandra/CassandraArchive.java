@@ -52,14 +52,14 @@ public final class CassandraArchive implements Archive {
   private final Removals removals;
 
   private CassandraArchive(
-      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
+      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler, long readBytes) {
     this.config = config;
     this.owner = owner;
     DriverFailure failures = new DriverFailure(config);
     Outage outage = new Outage(config.where(), System::nanoTime);
     this.commitLog = new CommitLog(index);
     this.connection = new Connection(config, commitLog, failures, outage, owner, scheduler);
-    this.requests = new Requests(config, connection, failures, outage);
+    this.requests = new Requests(config, connection, failures, outage, readBytes);
     this.reads = new Reads(config, requests, new FrameSizes());
     this.removals = new Removals(requests, reads);
   }
@@ -71,10 +71,11 @@ public final class CassandraArchive implements Archive {
    *
    * @param owner supplies the expected keyspace owner; called before each check of the keyspace, on
    *     any thread; must not block
+   * @param readBytes the memory for responses with messages; further reads wait
    */
   public static CassandraArchive connect(
-      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
-    CassandraArchive archive = new CassandraArchive(config, owner, scheduler);
+      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler, long readBytes) {
+    CassandraArchive archive = new CassandraArchive(config, owner, scheduler, readBytes);
     archive.connection.start();
     return archive;
   }

@@ -11,19 +11,30 @@ import org.raftbroker.message.Subject;
 final class FrameSizes {
   private static final int MAX_SUBJECTS = 10_000;
 
+  /** Limits a response to 16 MiB, even if the frames are suddenly much larger than before. */
+  private static final int MAX_ROWS = 256;
+
+  /** Keeps many reads from overshooting their estimates at the same time. */
+  private static final int MIN_ROW_BYTES = Buckets.INLINE_BYTES / 8;
+
   /** Frame size estimates by subject, in LRU order. Guarded by its own monitor. */
   private final Map<Subject, Integer> bytesBySubject = new LinkedHashMap<>(128, 0.75f, true);
 
-  /**
-   * Returns how many rows to request. If frame sizes change suddenly, this can overshoot by up to a
-   * bucket.
-   */
+  /** Returns how many rows to request. */
   int rows(Subject subject, long wantedBytes) {
-    long each;
+    long each = estimate(subject);
+    return (int) Math.max(1, Math.min(MAX_ROWS, (wantedBytes + each - 1) / each));
+  }
+
+  /** Returns how much memory to reserve for a response. */
+  long responseBytes(Subject subject, long rows) {
+    return rows * Math.max(MIN_ROW_BYTES, estimate(subject));
+  }
+
+  private int estimate(Subject subject) {
     synchronized (bytesBySubject) {
-      each = bytesBySubject.getOrDefault(subject, Buckets.INLINE_BYTES);
+      return bytesBySubject.getOrDefault(subject, Buckets.INLINE_BYTES);
     }
-    return (int) Math.max(1, Math.min(Buckets.BUCKET_IDS, (wantedBytes + each - 1) / each));
   }
 
   /** Records the largest frame size in a response. The previous estimate decays by half. */

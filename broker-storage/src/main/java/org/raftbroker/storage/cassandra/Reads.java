@@ -26,7 +26,8 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return requests
-        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .read(
+            READ, Buckets.INLINE_BYTES, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
         .thenCompose(
             rows -> {
               Row row = rows.one();
@@ -122,7 +123,8 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   private CompletableFuture<StoredMessage> readAgain(Subject subject, long id) {
     return requests
-        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .read(
+            READ, Buckets.INLINE_BYTES, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
         .thenCompose(
             rows -> {
               Row row = rows.one();
@@ -175,7 +177,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       int part = i;
       parts.add(
           requests
-              .send(READ, select, subject.name(), id, part)
+              .read(READ, Buckets.PART_BYTES, select, subject.name(), id, part)
               .thenApply(rows -> part(subject, id, part, rows)));
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -233,15 +235,18 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             new MessageRange(found, Math.min(nextId - 1, toId)));
       }
       long bucket = Buckets.bucket(nextId);
+      long lastId = Math.min(toId, Buckets.lastId(bucket));
       int limit = sizes.rows(subject, maxBytes - bytes);
+      long expectedBytes = sizes.responseBytes(subject, Math.min(limit, lastId - nextId + 1));
       return requests
-          .send(
+          .read(
               READ,
+              expectedBytes,
               Cql.SELECT_MESSAGES,
               subject.name(),
               bucket,
               nextId,
-              Math.min(toId, Buckets.lastId(bucket)),
+              lastId,
               limit)
           .thenCompose(
               rows -> {

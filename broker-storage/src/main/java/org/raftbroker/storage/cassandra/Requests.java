@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.cassandra.Connection.Connected;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * Sends statements with bounded concurrency, and queues the rest. Thread-safe and non-blocking.
@@ -31,6 +33,7 @@ final class Requests {
   private final Connection connection;
   private final DriverFailure failures;
   private final Outage outage;
+  private final FairLimiter responseBytes;
 
   private final Queue<Request> waiting = new LinkedBlockingQueue<>(MAX_WAITING);
   private final AtomicInteger inProgress = new AtomicInteger();
@@ -38,7 +41,13 @@ final class Requests {
   // The number of sendWaiting() calls since a thread started sending, or 0 if no thread is sending.
   private final AtomicInteger sendCalls = new AtomicInteger();
 
-  Requests(CassandraConfig config, Connection connection, DriverFailure failures, Outage outage) {
+  Requests(
+      CassandraConfig config,
+      Connection connection,
+      DriverFailure failures,
+      Outage outage,
+      long readBytes) {
+    this.responseBytes = FairLimiter.perKey(readBytes);
     this.config = config;
     this.connection = connection;
     this.failures = failures;
@@ -82,21 +91,31 @@ final class Requests {
    *     request timeout, including the wait in the queue
    */
   CompletableFuture<AsyncResultSet> send(String what, Cql statement, Object... values) {
-    return send(what, connected -> connected.bind(statement, values));
+    return send(what, System.nanoTime(), connected -> connected.bind(statement, values));
+  }
+
+  /** Sends a statement once there is memory for a response of the given size. */
+  CompletableFuture<AsyncResultSet> read(String what, long bytes, Cql statement, Object... values) {
+    long sinceNanos = System.nanoTime();
+    FairLimiter.Permit memory = responseBytes.permit("", bytes);
+    CompletableFuture<Void> granted = new CompletableFuture<>();
+    // Continue on another thread, because a series of immediate failures would overflow the stack.
+    if (memory.acquire(() -> ForkJoinPool.commonPool().execute(() -> granted.complete(null)))) {
+      granted.complete(null);
+    }
+    return granted
+        .thenCompose(done -> send(what, sinceNanos, connected -> connected.bind(statement, values)))
+        .whenComplete((rows, failure) -> memory.release());
   }
 
   private CompletableFuture<AsyncResultSet> send(
-      String what, Function<Connected, Statement<?>> statement) {
+      String what, long sinceNanos, Function<Connected, Statement<?>> statement) {
     Request request;
     try {
       Connected connected = connection.connected();
       request =
           new Request(
-              what,
-              connected,
-              statement.apply(connected),
-              System.nanoTime(),
-              new CompletableFuture<>());
+              what, connected, statement.apply(connected), sinceNanos, new CompletableFuture<>());
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(failures.of(what, e));
     }
@@ -226,7 +245,7 @@ final class Requests {
         return;
       }
       var unused =
-          send(what, connected -> statement.apply(connected, items.get(index)))
+          send(what, System.nanoTime(), connected -> statement.apply(connected, items.get(index)))
               .whenComplete(
                   (rows, failure) -> {
                     if (failure != null) {

@@ -267,7 +267,8 @@ final class CassandraArchiveTest {
   void rejectsAnotherClusterBeforeItReadsOrWrites() {
     var foreign = new KeyspaceOwner("theirs", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive other =
-        CassandraArchive.connect(config, () -> foreign, SystemScheduler.create("test", 1))) {
+        CassandraArchive.connect(
+            config, () -> foreign, SystemScheduler.create("test", 1), 4 << 20)) {
       for (Supplier<CompletableFuture<?>> call :
           List.<Supplier<CompletableFuture<?>>>of(
               other::refresh,
@@ -290,7 +291,7 @@ final class CassandraArchiveTest {
   void readWaitsForInitialConnection() {
     var owner = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
     try (CassandraArchive starting =
-        CassandraArchive.connect(config, () -> owner, SystemScheduler.create("test", 1))) {
+        CassandraArchive.connect(config, () -> owner, SystemScheduler.create("test", 1), 4 << 20)) {
       assertThat(starting.message(new Subject("any"), 1)).succeedsWithin(Duration.ofMinutes(1));
     }
   }
@@ -304,9 +305,10 @@ final class CassandraArchiveTest {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
     try (CassandraArchive fresh =
             CassandraArchive.connect(
-                server.config(), () -> three, SystemScheduler.create("test", 1));
+                server.config(), () -> three, SystemScheduler.create("test", 1), 4 << 20);
         CassandraArchive grown =
-            CassandraArchive.connect(config, () -> three, SystemScheduler.create("test", 1))) {
+            CassandraArchive.connect(
+                config, () -> three, SystemScheduler.create("test", 1), 4 << 20)) {
       grown.refresh().join();
 
       assertThat(fresh.create())
@@ -322,7 +324,8 @@ final class CassandraArchiveTest {
   void schemaScriptCreatesUsableKeyspace(CassandraServer server) {
     var owner = new KeyspaceOwner("scripted", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive scripted =
-        CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
+        CassandraArchive.connect(
+            server.config(), () -> owner, SystemScheduler.create("test", 1), 4 << 20)) {
       // Skip GRANT statements, because the test server has no authorizer.
       scripted
           .schema(FeatureLevel.supported())
@@ -343,7 +346,7 @@ final class CassandraArchiveTest {
     CassandraConfig own = server.config();
     var owner = new KeyspaceOwner("renewed", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive connected =
-        CassandraArchive.connect(own, () -> owner, SystemScheduler.create("test", 1))) {
+        CassandraArchive.connect(own, () -> owner, SystemScheduler.create("test", 1), 4 << 20)) {
       connected
           .schema(FeatureLevel.supported())
           .lines()

@@ -81,7 +81,7 @@ final class CassandraMigrationTest {
     var owner = new AtomicReference<>(CassandraServer.UNCLAIMED);
     List<StoredMessage> written = List.of(large(1), small(2));
     try (CassandraArchive stale =
-        CassandraArchive.connect(config, owner::get, SystemScheduler.create("test", 1))) {
+        CassandraArchive.connect(config, owner::get, SystemScheduler.create("test", 1), 4 << 20)) {
       stale.refresh().join();
       owner.set(new KeyspaceOwner("ours", KeyspaceOwner.Claim.PENDING, 1)); // suspends its checks
       archive.raiseLevel(FeatureLevel.RECOVERY);

@@ -197,7 +197,8 @@ final class CassandraRejectionTest {
             CassandraArchive.connect(
                 server.config("mistyped", CassandraServer.LOGIN, TIMEOUT),
                 () -> CassandraServer.UNCLAIMED,
-                scheduler)) {
+                scheduler,
+                4 << 20)) {
       await()
           .atMost(Duration.ofSeconds(60))
           .untilAsserted(

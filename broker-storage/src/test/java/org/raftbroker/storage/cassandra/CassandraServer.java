@@ -87,7 +87,8 @@ final class CassandraServer implements AutoCloseable {
   }
 
   static CassandraArchive connect(CassandraConfig config) {
-    return CassandraArchive.connect(config, () -> UNCLAIMED, SystemScheduler.create("test", 1));
+    return CassandraArchive.connect(
+        config, () -> UNCLAIMED, SystemScheduler.create("test", 1), 4 << 20);
   }
 
   static void awaitResponse(CassandraArchive archive) {

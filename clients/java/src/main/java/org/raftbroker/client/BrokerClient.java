@@ -93,7 +93,7 @@ public final class BrokerClient implements AutoCloseable {
     this.publishers = ConcurrentHashMap.newKeySet();
     this.workers = ConcurrentHashMap.newKeySet();
     this.thread = Executors.newSingleThreadScheduledExecutor(new Daemons("client"));
-    this.ownPublisher = publisher();
+    this.ownPublisher = newPublisher();
   }
 
   private BrokerClient(BrokerClient shared, Timeouts times) {
@@ -168,6 +168,10 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns a publisher with its own stream. The caller must close it. */
   public Publisher publisher() {
+    return newPublisher().waitWhileThrottled();
+  }
+
+  private Publisher newPublisher() {
     Publisher publisher =
         new Publisher(nodes, thread, times, callbacks, inject, publishers::remove);
     publishers.add(publisher);

@@ -1,6 +1,7 @@
 package org.raftbroker.client;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.PublishRequest;
 
@@ -10,11 +11,11 @@ final class PendingPublish {
   final long callOrder;
   final Timeouts times;
   final CompletableFuture<Long> id = new CompletableFuture<>();
-  private final long startNanos;
 
   // Confined to the client thread.
   @Nullable BrokerClientException lastRejection;
   int rejections;
+  private long startNanos;
 
   PendingPublish(PublishRequest request, long callOrder, long startNanos, Timeouts times) {
     this.request = request;
@@ -29,6 +30,20 @@ final class PendingPublish {
 
   int bytes() {
     return request.getSerializedSize();
+  }
+
+  /** Restarts the timeout, unless a retry of the message has failed too. */
+  void onThrottled(long nowNanos) {
+    if (rejections <= 1) {
+      startNanos = nowNanos;
+    }
+  }
+
+  /** Returns how long a node may delay a call, which keeps a tenth of its time for the response. */
+  int maxWaitMillis(long nowNanos) {
+    long leftMillis =
+        TimeUnit.NANOSECONDS.toMillis(times.timeout().toNanos() - (nowNanos - startNanos));
+    return (int) Math.min(Math.max(1, leftMillis / 10 * 9), Integer.MAX_VALUE);
   }
 
   boolean isLateAt(long nanos) {

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Set;
+import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.PublishStreamRequest;
@@ -60,8 +61,9 @@ final class PublishQueue {
   }
 
   /** Returns the next frame, whose messages are then in flight, or null if nothing can be sent. */
-  @Nullable PublishStreamRequest takeFrame() {
-    PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
+  @Nullable PublishStreamRequest takeFrame(ToIntFunction<PendingPublish> maxWaitMillis) {
+    PublishStreamRequest.Builder frame =
+        PublishStreamRequest.newBuilder().setMaxWaitMillis(Integer.MAX_VALUE);
     long bytes = 0;
     for (PendingPublish message = next(); message != null; message = next()) {
       bytes += message.bytes();
@@ -70,6 +72,7 @@ final class PublishQueue {
       }
       inFlight.put(++sequence, (retries.isEmpty() ? waiting : retries).remove());
       frame.addMessages(message.request);
+      frame.setMaxWaitMillis(Math.min(frame.getMaxWaitMillis(), maxWaitMillis.applyAsInt(message)));
       if (resumed.remove(message.subject())) {
         frame.addResumedSubjects(message.subject());
       }

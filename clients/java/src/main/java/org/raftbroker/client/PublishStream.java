@@ -13,6 +13,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishResult;
@@ -63,6 +64,8 @@ final class PublishStream {
   private final RetryRounds rounds;
   private Timeouts latestTimes;
   private volatile boolean stopsOnTimeout;
+  private volatile boolean waitsWhileThrottled;
+  private volatile long throttledNanos = System.nanoTime();
   private @Nullable BrokerClientException stopReason;
   private @Nullable Attempt attempt;
   private boolean tickDue;
@@ -88,6 +91,16 @@ final class PublishStream {
   /** Implements {@link Publisher#stopOnTimeout}. Thread-safe. */
   void stopOnTimeout() {
     stopsOnTimeout = true;
+  }
+
+  /** Makes timeouts start when a rate limit has stopped delaying the stream. Thread-safe. */
+  void waitWhileThrottled() {
+    waitsWhileThrottled = true;
+  }
+
+  /** Returns when the timeout starts for a wait that began at the given time. Thread-safe. */
+  long timeoutStart(long beganNanos) {
+    return beganNanos + Math.max(0, throttledNanos - beganNanos);
   }
 
   /** Closes the call and fails all pending messages. Thread-safe. */
@@ -130,6 +143,10 @@ final class PublishStream {
     long now = System.nanoTime();
     from.silentSinceNanos = now;
     from.isAccepted = true;
+    if (response.getThrottled() && waitsWhileThrottled) {
+      throttledNanos = now;
+      queue.all().forEach(message -> message.onThrottled(now));
+    }
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
     BrokerClientException rejection = null;
     boolean switches = false;
@@ -336,8 +353,11 @@ final class PublishStream {
       if (!queue.hasInFlight()) {
         largestFrameBytes = 0;
       }
+      long now = System.nanoTime();
+      ToIntFunction<PendingPublish> maxWaitMillis =
+          message -> waitsWhileThrottled ? Integer.MAX_VALUE : message.maxWaitMillis(now);
       PublishStreamRequest frame;
-      while (!isLeaving && call.isReady() && (frame = queue.takeFrame()) != null) {
+      while (!isLeaving && call.isReady() && (frame = queue.takeFrame(maxWaitMillis)) != null) {
         largestFrameBytes = Math.max(largestFrameBytes, frame.getSerializedSize());
         call.sendMessage(frame);
       }

@@ -24,7 +24,7 @@ import org.raftbroker.proto.PublishRequest;
  * messages are resent to the next node in order, and are still published exactly once. Within a
  * subject, IDs are assigned in call order, also if messages are temporarily rejected with {@code
  * RESOURCE_EXHAUSTED}. A message that times out does not affect later messages, unless {@link
- * #stopOnTimeout} is set.
+ * #stopOnTimeout} is set. Timeouts do not run while a rate limit slows the publisher down.
  *
  * <p>Thread-safe.
  */
@@ -78,6 +78,11 @@ public final class Publisher implements AutoCloseable {
     return this;
   }
 
+  Publisher waitWhileThrottled() {
+    stream.waitWhileThrottled();
+    return this;
+  }
+
   /** Publishes a message with the given body; see {@link #publish(PublishRequest)}. */
   public CompletableFuture<Long> publish(String subject, ByteString body)
       throws InterruptedException {
@@ -123,7 +128,8 @@ public final class Publisher implements AutoCloseable {
     String subject = request.getSubject();
     // A subject's own messages count twice, so that a stalled subject leaves room for the others.
     while (!closed && pendingBytes + bytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {
-      long leftNanos = within.timeout().toNanos() - (System.nanoTime() - startNanos);
+      long leftNanos =
+          within.timeout().toNanos() - (System.nanoTime() - stream.timeoutStart(startNanos));
       if (leftNanos <= 0) {
         break; // the stream fails a late message without sending it
       }
@@ -132,7 +138,8 @@ public final class Publisher implements AutoCloseable {
     if (closed) {
       throw new IllegalStateException("the publisher is closed");
     }
-    PendingPublish pending = new PendingPublish(keys.keyed(request), calls++, startNanos, within);
+    PendingPublish pending =
+        new PendingPublish(keys.keyed(request), calls++, stream.timeoutStart(startNanos), within);
     long bytes = Math.max(pending.bytes(), MIN_MESSAGE_BYTES);
     charge(subject, bytes);
     var unused = pending.id.whenComplete((id, failure) -> charge(subject, -bytes));
@@ -167,7 +174,11 @@ public final class Publisher implements AutoCloseable {
     CountDownLatch responded = new CountDownLatch(1);
     var unused =
         CompletableFuture.allOf(open).whenComplete((all, failure) -> responded.countDown());
-    var unusedInTime = responded.await(nanos, TimeUnit.NANOSECONDS);
+    long beganNanos = System.nanoTime();
+    long leftNanos = nanos;
+    while (leftNanos > 0 && !responded.await(leftNanos, TimeUnit.NANOSECONDS)) {
+      leftNanos = nanos - (System.nanoTime() - stream.timeoutStart(beganNanos));
+    }
   }
 
   /**

@@ -52,7 +52,7 @@ final class PublishQueueTest {
     message.id.cancel(false);
     queue.resume(0);
 
-    assertThat(queue.takeFrame()).isNull();
+    assertThat(queue.takeFrame(any -> 0)).isNull();
     add("b");
     assertThat(send()).containsExactly("resume a", "b2");
   }
@@ -62,7 +62,7 @@ final class PublishQueueTest {
     for (int i = 0; i < 1000; i++) {
       add("a");
     }
-    while (queue.takeFrame() != null) {}
+    while (queue.takeFrame(any -> 0) != null) {}
     while (queue.hasInFlight()) {
       reject(0, 0);
     }
@@ -89,7 +89,7 @@ final class PublishQueueTest {
       queue.resume(now);
       var frame =
           Objects.requireNonNullElse(
-              random.nextBoolean() ? queue.takeFrame() : null,
+              random.nextBoolean() ? queue.takeFrame(any -> 0) : null,
               PublishStreamRequest.getDefaultInstance());
       frame.getResumedSubjectsList().forEach(fenced::remove);
       for (PublishRequest message : frame.getMessagesList()) {
@@ -312,7 +312,7 @@ final class PublishQueueTest {
   }
 
   private List<String> send() {
-    PublishStreamRequest frame = Objects.requireNonNull(queue.takeFrame());
+    PublishStreamRequest frame = Objects.requireNonNull(queue.takeFrame(any -> 0));
     List<String> parts = new ArrayList<>();
     frame.getResumedSubjectsList().forEach(subject -> parts.add("resume " + subject));
     frame

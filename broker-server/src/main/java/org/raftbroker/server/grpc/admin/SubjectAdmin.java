@@ -1,5 +1,7 @@
 package org.raftbroker.server.grpc.admin;
 
+import static org.raftbroker.server.grpc.call.UnaryHandler.Method.paced;
+
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,6 +34,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.ErrorStatus;
+import org.raftbroker.server.grpc.call.RateCost;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.SubjectState;
@@ -54,7 +57,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
 
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
-        .audited(AdminGrpc.getCreateSubjectMethod(), this::create)
+        .audited(AdminGrpc.getCreateSubjectMethod(), paced(this::creationCost, this::create))
         .unary(AdminGrpc.getListSubjectsMethod(), this::list)
         .unary(AdminGrpc.getDescribeSubjectMethod(), this::describeVisible)
         .audited(AdminGrpc.getUpdateSubjectMethod(), this::update)
@@ -62,12 +65,15 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
         .audited(AdminGrpc.getDeleteSubjectMethod(), this::delete);
   }
 
+  private RateCost creationCost(Caller caller, CreateSubjectRequest request) {
+    return new RateCost(quotas, caller, Action.ADMINISTER).add(request.getSubject(), request);
+  }
+
   private CompletableFuture<SubjectDescription> create(
       Caller caller, CreateSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
     caller.require(Action.ADMINISTER, subject);
     SettingsChange settings = SettingsFormat.change(request.getSettings());
-    quotas.requireRate(subject);
     quotas.store(subject, request);
     return done(
             shards.of(subject).create(subject, settings),

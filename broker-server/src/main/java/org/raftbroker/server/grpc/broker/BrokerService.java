@@ -1,8 +1,13 @@
 package org.raftbroker.server.grpc.broker;
 
+import static org.raftbroker.server.grpc.call.UnaryHandler.Method.paced;
+
+import com.google.protobuf.MessageLite;
 import io.grpc.ServerServiceDefinition;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.subscription.Delivery;
@@ -25,6 +30,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Encoded;
 import org.raftbroker.server.grpc.call.LimitsConfig;
+import org.raftbroker.server.grpc.call.RateCost;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 import org.raftbroker.server.grpc.call.StreamLimit;
@@ -83,7 +89,8 @@ public final class BrokerService {
     this.tracer = tracer;
     this.wire = new WireFormat(limits);
     this.leader = new LeaderHint(shards, membership);
-    this.publishStreams = new PublishStreams(this::frame, pending, leader, limits, loops, observer);
+    this.publishStreams =
+        new PublishStreams(this::frame, pending, quotas, leader, limits, loops, observer);
 
     this.workers = new ConsumeCalls(groups, quotas, loops, observer, tracer);
   }
@@ -100,12 +107,12 @@ public final class BrokerService {
         .unary(
             Kind.PUBLISH,
             BrokerGrpc.getPublishMethod(),
-            this::publish,
+            paced(oneMessage(Action.PUBLISH, PublishRequest::getSubject), this::publish),
             (request, response, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
         .encodedUnary(
             Kind.PUBLISH,
             BrokerGrpc.getPublishBatchMethod(),
-            this::publishBatch,
+            paced(this::batchCost, this::publishBatch),
             (request, response, nanos) -> {})
         .encoded(BrokerGrpc.getPublishStreamMethod(), publishStreams)
         .encoded(
@@ -137,8 +144,14 @@ public final class BrokerService {
             BrokerGrpc.getFetchMethod(),
             this::fetch,
             (request, response, nanos) -> observer.onFetched(response.size(), nanos))
-        .unary(Kind.WRITE, BrokerGrpc.getBroadcastMethod(), this::broadcast)
-        .unary(Kind.PUBLISH, BrokerGrpc.getIncIdxMethod(), this::reserve)
+        .unary(
+            Kind.WRITE,
+            BrokerGrpc.getBroadcastMethod(),
+            paced(oneMessage(Action.BROADCAST, PublishRequest::getSubject), this::broadcast))
+        .unary(
+            Kind.PUBLISH,
+            BrokerGrpc.getIncIdxMethod(),
+            paced(oneMessage(Action.RESERVE, IncIdxRequest::getSubject), this::reserve))
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
         .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
         .encoded(BrokerGrpc.getPullMethod(), streams.bound(workers::pull))
@@ -146,12 +159,22 @@ public final class BrokerService {
         .build();
   }
 
+  private <Q extends MessageLite> BiFunction<Caller, Q, RateCost> oneMessage(
+      Action action, Function<Q, String> subject) {
+    return (caller, request) ->
+        new RateCost(quotas, caller, action).add(subject.apply(request), request);
+  }
+
+  private RateCost batchCost(Caller caller, PublishBatchRequest request) {
+    PublishFrame.checkCount(request.getMessagesCount(), limits);
+    return RateCost.of(quotas, caller, request.getMessagesList());
+  }
+
   private CompletableFuture<PublishResponse> publish(Caller caller, PublishRequest request) {
     long arrivedNanos = System.nanoTime();
     NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
     WireFormat.checkBody(message, shard.reads().maxBodyBytes(message.subject()));
-    quotas.requireRate(message.subject());
     quotas.store(message.subject(), request);
     List<NewMessage> messages = List.of(message);
     return tracer
@@ -210,8 +233,6 @@ public final class BrokerService {
   private CompletableFuture<BroadcastResponse> broadcast(Caller caller, PublishRequest request) {
     NewMessage message = wire.toBroadcast(request);
     caller.require(Action.BROADCAST, message.subject());
-    quotas.requireRate(message.subject());
-    quotas.send(message.subject(), request);
     return broadcast
         .broadcast(message)
         .thenApply(
@@ -227,7 +248,6 @@ public final class BrokerService {
     Subject subject = new Subject(request.getSubject());
     caller.require(Action.RESERVE, subject);
     int count = WireFormat.count(request);
-    quotas.requireRate(subject);
     quotas.store(subject, request);
     return shards
         .of(subject)

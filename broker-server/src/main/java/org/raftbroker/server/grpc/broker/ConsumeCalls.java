@@ -269,7 +269,7 @@ final class ConsumeCalls {
       unlessClosed(
           () -> {
             PullRequest request = frame.message();
-            Worker worker = WorkerFormat.checked(request, StreamOutbound.client(call));
+            Worker worker = WorkerFormat.checked(request, caller.identity());
             meter.spanShards(groups.shardCount());
             join(worker, group -> begin(request, worker, group));
           });
@@ -389,7 +389,7 @@ final class ConsumeCalls {
             hasWorker = true;
             firstFrameBytes = frame.heapBytes();
             countRetained();
-            Worker worker = WorkerFormat.checked(request.getWorker(), StreamOutbound.client(call));
+            Worker worker = WorkerFormat.checked(request.getWorker(), caller.identity());
             join(
                 worker,
                 group -> {

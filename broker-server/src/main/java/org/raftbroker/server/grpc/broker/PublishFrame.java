@@ -48,8 +48,7 @@ final class PublishFrame implements PublishResults {
    * result; the other messages are published.
    *
    * @param firstSequence the first message's sequence if results are unordered; otherwise 0
-   * @throws BrokerException {@link Reason#BATCH_INVALID} or {@link Reason#QUOTA_EXCEEDED} if the
-   *     whole frame is rejected
+   * @throws BrokerException {@link Reason#BATCH_INVALID} if the whole frame is rejected
    */
   PublishFrame(
       Context node,
@@ -62,7 +61,6 @@ final class PublishFrame implements PublishResults {
     this.firstSequence = firstSequence;
     this.rejected = new PublishPart(firstSequence, arrivedNanos);
     this.messages = requests.size();
-    checkCount();
     // Use the same shard layout for the whole frame, so that a subject's messages are all submitted
     // together.
     Layout layout = node.shards.layout();
@@ -79,9 +77,6 @@ final class PublishFrame implements PublishResults {
       }
     }
     checkSize(valid);
-    // Check all rates before charging any, so that a limited client does not resend most of each
-    // frame.
-    valid.forEach(each -> checkRate(each.message));
     valid.forEach(each -> admit(each, requests.get(each.position)));
     if (rejected.messages() > 0 || byShard.size() > 1) {
       // Otherwise, the slowest shard's messages would retain the whole receive buffer.
@@ -91,13 +86,14 @@ final class PublishFrame implements PublishResults {
 
   private record Valid(int position, NewMessage message, Shard shard) {}
 
-  private void checkCount() {
-    if (messages == 0 || messages > node.limits.maxBatchMessages()) {
+  /** Rejects a frame with too few or too many messages, before it is charged to a rate limit. */
+  static void checkCount(int messages, LimitsConfig limits) {
+    if (messages == 0 || messages > limits.maxBatchMessages()) {
       throw new BrokerException(
           Reason.BATCH_INVALID,
           String.format(
               "the frame contains %d messages; send 1 to %d (limits.maxBatchMessages)",
-              messages, node.limits.maxBatchMessages()));
+              messages, limits.maxBatchMessages()));
     }
   }
 
@@ -113,17 +109,6 @@ final class PublishFrame implements PublishResults {
               "the message bodies in the frame total %d bytes; the limit is %d"
                   + " (limits.maxBodyBytes); send smaller frames",
               bytes, node.limits.maxBodyBytes()));
-    }
-  }
-
-  private void checkRate(NewMessage message) {
-    try {
-      node.quotas.requireRate(message.subject());
-    } catch (BrokerException exceeded) {
-      if (firstSequence == 0) {
-        throw exceeded;
-      }
-      fence.fence(message.subject(), exceeded);
     }
   }
 

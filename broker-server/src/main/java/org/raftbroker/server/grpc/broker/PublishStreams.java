@@ -17,6 +17,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
@@ -38,7 +39,8 @@ import org.raftbroker.time.FairLimiter;
 /**
  * Handles this node's publish streams. A stream reads its next frame once the previous frame has
  * been admitted to the node's pending publishes, so flow control applies backpressure, and streams
- * take turns. It also stops reading while too many results are pending or unread.
+ * take turns. It also stops reading while too many results are pending or unread, or its {@link
+ * ThrottledMessages} are full.
  *
  * <p>By default, frames are acknowledged in order, and the stream ends after its {@link
  * PublishFence} has fenced a subject. With unordered results, each {@link PublishPart} is
@@ -60,6 +62,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** The memory for fenced subjects at which a stream ends immediately. */
   private static final long MAX_FENCE_BYTES = 1 << 20;
 
+  /** How often throttled messages are checked against their maximum wait. */
+  private static final long POLL_MILLIS = 50;
+
   private static final Metadata.Key<String> RESULTS =
       Metadata.Key.of("publish-results", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -71,6 +76,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
   private final FrameFactory frames;
   private final FairLimiter pending;
+  private final Quotas quotas;
   private final LeaderHint leader;
   private final LimitsConfig limits;
   private final EventLoops loops;
@@ -81,12 +87,14 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   PublishStreams(
       FrameFactory frames,
       FairLimiter pending,
+      Quotas quotas,
       LeaderHint leader,
       LimitsConfig limits,
       EventLoops loops,
       RequestObserver observer) {
     this.frames = frames;
     this.pending = pending;
+    this.quotas = quotas;
     this.leader = leader;
     this.limits = limits;
     this.loops = loops;
@@ -134,13 +142,16 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final Queue<PublishResults> unsent = new ConcurrentLinkedQueue<>();
 
     private final PublishFence fence = new PublishFence();
+    private final ThrottledMessages throttled;
     private final boolean isUnordered;
 
     // Sends heartbeats if results are unordered. Otherwise, ends the stream after a retry delay.
     private @Nullable Future<?> timer;
+    private @Nullable Future<?> poll;
     private FairLimiter.@Nullable Permit awaited;
     private long awaitedBytes;
     private long seenReleases;
+    private boolean wasThrottled; // since the last heartbeat
     private long nextSequence = 1;
     private int inFlightMessages;
     private long errorBytes;
@@ -153,6 +164,15 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     Call(ServerCall<Request<PublishStreamRequest>, Encoded> call, boolean isUnordered) {
       this.call = call;
       this.isUnordered = isUnordered;
+      this.throttled =
+          new ThrottledMessages(
+              quotas,
+              caller,
+              meter.inbound(),
+              fence,
+              limits.maxBodyBytes(),
+              isUnordered,
+              this::scheduleDrain);
     }
 
     void start() {
@@ -183,7 +203,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       try {
         permit = pending.permit(meter.client(), request.heapBytes());
       } catch (BrokerException malformed) {
-        endOnLoop(malformed);
+        rejectFrame(malformed);
         return;
       }
       awaited = permit;
@@ -199,26 +219,53 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       if (awaited == null) {
         return; // the stream has ended meanwhile
       }
-      PublishFrame frame;
       try {
-        PublishStreamRequest message = request.message();
-        message.getResumedSubjectsList().forEach(name -> fence.resume(Subject.accepted(name)));
-        frame =
-            frames.create(caller, message.getMessagesList(), fence, isUnordered ? nextSequence : 0);
+        accept(request, permit);
       } catch (RuntimeException e) {
-        // Close the stream, because an error for a whole frame cannot be reported as a per-message
-        // result.
-        endOnLoop(e);
+        rejectFrame(e);
         return;
       }
       awaited = null;
-      publish(frame, permit);
       endIfFenced();
       continueReading();
     }
 
-    private void publish(PublishFrame frame, FairLimiter.Permit permit) {
-      nextSequence += frame.messages();
+    private void accept(Request<PublishStreamRequest> request, FairLimiter.Permit permit) {
+      List<PublishRequest> messages = request.message().getMessagesList();
+      PublishFrame.checkCount(messages.size(), limits);
+      request
+          .message()
+          .getResumedSubjectsList()
+          .forEach(name -> fence.resume(Subject.accepted(name)));
+      if (throttled.tryPass(messages)) {
+        publish(messages, nextSequence, permit);
+      } else {
+        observer.onThrottled(throttled.add(request.message(), nextSequence, request.heapBytes()));
+        permit.release();
+        scheduleDrain();
+      }
+      nextSequence += messages.size();
+    }
+
+    private void publishReleased() {
+      for (var next = throttled.poll(); next != null; next = throttled.poll()) {
+        wasThrottled = true;
+        FairLimiter.Permit permit = pending.force(meter.client(), next.heapBytes());
+        try {
+          publish(next.messages(), next.firstSequence(), permit);
+        } catch (RuntimeException e) {
+          permit.release();
+          endOnLoop(e);
+        }
+      }
+      if (!throttled.isEmpty() && (poll == null || poll.isDone())) {
+        poll = loop.schedule(this::scheduleDrain, POLL_MILLIS, TimeUnit.MILLISECONDS);
+      }
+    }
+
+    private void publish(
+        List<PublishRequest> messages, long firstSequence, FairLimiter.Permit permit) {
+      PublishFrame frame = frames.create(caller, messages, fence, isUnordered ? firstSequence : 0);
       inFlightMessages += frame.messages();
       errorBytes += frame.errorBytes();
       if (!isUnordered) {
@@ -230,7 +277,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
             if (isUnordered) {
               unsent.add(part);
             }
-            onResponse();
+            scheduleDrain();
           },
           permit::release);
     }
@@ -239,9 +286,16 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private void sendHeartbeat() {
       long releases = pending.releases();
       boolean isWaiting = inFlightMessages > 0 || awaited != null || meter.inbound().isWaiting();
-      if (isWaiting && releases != seenReleases && !closed && call.isReady()) {
-        call.sendMessage(new Encoded());
+      boolean isThrottled = wasThrottled || quotas.pacer().isDelaying(caller.publisher());
+      if ((isThrottled || (isWaiting && releases != seenReleases)) && !closed && call.isReady()) {
+        call.sendMessage(
+            Encoded.of(
+                PublishStreamResponse.newBuilder()
+                    .setThrottled(isThrottled)
+                    .build()
+                    .toByteArray()));
       }
+      wasThrottled = false;
       seenReleases = releases;
       if (!closed) {
         timer = loop.schedule(this::sendHeartbeat, 1, TimeUnit.SECONDS);
@@ -293,14 +347,15 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     public void onComplete() {
       open.remove(this);
       unwatch.run();
+      throttled.clear();
       dropAwaited();
       if (timer != null) {
         timer.cancel(false);
       }
     }
 
-    /** Handles the completion of a frame. May be called on any thread. */
-    private void onResponse() {
+    /** Handles a completed frame or paid messages. May be called on any thread. */
+    private void scheduleDrain() {
       if (drainScheduled.compareAndSet(false, true)) {
         turns.execute(this::scheduledDrain);
       }
@@ -310,6 +365,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       // Clear the flag before checking for completed frames, so that a frame that completes later
       // schedules another task.
       drainScheduled.set(false);
+      publishReleased();
       drain();
     }
 
@@ -348,6 +404,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       meter.setRetained(
           errorBytes
               + fence.heapBytes()
+              + throttled.heapBytes()
               + (awaited == null ? 0 : awaitedBytes)
               + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
     }
@@ -359,6 +416,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
           && !halfClosed
           && ending == null
           && awaited == null
+          && !throttled.isFull()
           && inFlightMessages < limits.maxUnansweredMessages()) {
         reading = true;
         call.request(1);
@@ -373,6 +431,15 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void endOnLoop(RuntimeException reason) {
+      throttled.clear();
+      rejectFrame(reason);
+    }
+
+    /**
+     * Ends the stream after the results of all earlier frames, because a frame has no result of its
+     * own.
+     */
+    private void rejectFrame(RuntimeException reason) {
       dropAwaited();
       if (ending == null) {
         ending = reason;
@@ -381,7 +448,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void closeIfComplete() {
-      if (closed || inFlightMessages > 0 || awaited != null) {
+      if (closed || inFlightMessages > 0 || awaited != null || !throttled.isEmpty()) {
         return;
       }
       if (ending != null) {

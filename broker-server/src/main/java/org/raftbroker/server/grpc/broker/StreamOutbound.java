@@ -1,20 +1,18 @@
 package org.raftbroker.server.grpc.broker;
 
-import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.netty.util.concurrent.EventExecutor;
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.config.Address;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.call.Authentication;
 import org.raftbroker.server.grpc.call.Encoded;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.transport.MeteredCall;
@@ -38,6 +36,7 @@ final class StreamOutbound implements Outbound {
 
   private final ServerCall<?, Encoded> call;
   private final SubscribeHandler handler;
+  private final Caller caller = Authentication.caller();
   private final MeteredCall meter = MeteredCall.current();
   private final ResponseBudget.Reservation reservation = meter.reservation();
   private final EventExecutor loop;
@@ -81,16 +80,7 @@ final class StreamOutbound implements Outbound {
 
   @Override
   public String client() {
-    return client(call);
-  }
-
-  /** Returns the client's address for display. */
-  static String client(ServerCall<?, ?> call) {
-    SocketAddress address = call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
-    if (address instanceof InetSocketAddress internet) {
-      return new Address(internet.getHostString(), internet.getPort()).toString();
-    }
-    return address == null ? "" : address.toString();
+    return caller.identity();
   }
 
   @Override

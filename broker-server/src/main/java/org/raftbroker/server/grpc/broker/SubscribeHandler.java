@@ -95,7 +95,7 @@ record SubscribeHandler(
       if (!batches
           && !message.getProgress()
           && message.getStartCase() == SubscribeRequest.StartCase.START_NOT_SET) {
-        meter.reservation().exemptFromReset();
+        meter.reservation().markNotResumable();
       }
       if (SubjectPattern.hasWildcard(message.getSubject())) {
         SubjectPattern pattern = SubjectPattern.of(message.getSubject());

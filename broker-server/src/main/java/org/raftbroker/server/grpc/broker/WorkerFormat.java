@@ -1,5 +1,6 @@
 package org.raftbroker.server.grpc.broker;
 
+import com.google.common.base.Ascii;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -29,7 +30,7 @@ public final class WorkerFormat {
   private WorkerFormat() {}
 
   /** Validates a {@code Pull} request, and returns its worker. */
-  static Worker checked(PullRequest request, String address) {
+  static Worker checked(PullRequest request, String defaultName) {
     requireRange("max_messages", request.getMaxMessages(), 1, MAX_CONCURRENCY);
     requireRange("wait_millis", request.getWaitMillis(), 1, MAX_WAIT_MILLIS);
     requireRange(
@@ -40,7 +41,7 @@ public final class WorkerFormat {
             .setName(request.getWorker())
             .setConcurrency(request.getMaxMessages())
             .build(),
-        address);
+        defaultName);
   }
 
   private static void requireRange(String field, long value, long min, long max) {
@@ -52,7 +53,7 @@ public final class WorkerFormat {
   }
 
   /** Validates a worker's options and fills in the defaults. */
-  public static Worker checked(Worker worker, String address) {
+  public static Worker checked(Worker worker, String defaultName) {
     if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
       throw invalid(
           "concurrency",
@@ -67,7 +68,10 @@ public final class WorkerFormat {
     }
     return Worker.newBuilder()
         .setGroup(worker.getGroup())
-        .setName(worker.getName().isEmpty() ? address : worker.getName())
+        .setName(
+            worker.getName().isEmpty()
+                ? Ascii.truncate(defaultName, MAX_NAME_BYTES, "...")
+                : worker.getName())
         .setConcurrency(Math.max(1, worker.getConcurrency()))
         .setSession(
             worker.getSession() == 0 ? ThreadLocalRandom.current().nextLong() : worker.getSession())

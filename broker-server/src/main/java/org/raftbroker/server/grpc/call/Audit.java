@@ -4,6 +4,7 @@ import com.google.protobuf.DebugFormat;
 import com.google.protobuf.Message;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.access.AuditLog;
 import org.raftbroker.server.access.Caller;
 
@@ -34,6 +35,11 @@ record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.
             log.succeeded(caller, name, text);
           }
         });
+  }
+
+  @Override
+  public @Nullable RateCost cost(Caller caller, Q request) {
+    return method.cost(caller, request);
   }
 
   @Override

@@ -31,6 +31,7 @@ public record Authentication(
     Access access,
     ClientCertificates certificates,
     ConnectionLimit connections,
+    ProxyRateLimits rateLimits,
     EventLoops loops,
     RequestObserver observer)
     implements ServerInterceptor {
@@ -117,7 +118,7 @@ public record Authentication(
       ServerCallHandler<Q, A> next) {
     Context known;
     try {
-      known = Context.current().withValue(CALLER, caller.join());
+      known = Context.current().withValue(CALLER, withRateLimit(caller.join(), call, headers));
     } catch (CompletionException rejection) {
       access
           .audit()
@@ -129,12 +130,24 @@ public record Authentication(
       return new ServerCall.Listener<>() {};
     }
     MeteredCall.current().chargeToClient(caller.join().client());
+    MeteredCall.current().inbound().setPublisher(caller.join().publisher());
     Context before = known.attach();
     try {
       return next.startCall(call, headers);
     } finally {
       known.detach(before);
     }
+  }
+
+  private Caller withRateLimit(Caller caller, ServerCall<?, ?> call, Metadata headers) {
+    return trustsProxyHeaders(call)
+        ? caller.withRateLimit(rateLimits.of(remoteHost(call), headers))
+        : caller;
+  }
+
+  /** An unsecured node cannot identify proxies, and trusts every caller anyway. */
+  private boolean trustsProxyHeaders(ServerCall<?, ?> call) {
+    return isFromProxy(call) || !certificates.exist();
   }
 
   private static boolean isFromProxy(ServerCall<?, ?> call) {
@@ -147,16 +160,17 @@ public record Authentication(
    * the client can forge the earlier entries.
    */
   private String address(ServerCall<?, ?> call, Metadata headers) {
-    // Trust the header on an unsecured node too: without certificates, proxies cannot be
-    // identified, and every caller is trusted anyway.
-    String forwarded =
-        isFromProxy(call) || !certificates.exist() ? headers.get(FORWARDED_FOR) : null;
+    String forwarded = trustsProxyHeaders(call) ? headers.get(FORWARDED_FOR) : null;
     if (forwarded != null) {
       String last = forwarded.substring(forwarded.lastIndexOf(',') + 1).strip();
       if (last.length() <= MAX_ADDRESS_LENGTH) {
         return last;
       }
     }
+    return remoteHost(call);
+  }
+
+  private static String remoteHost(ServerCall<?, ?> call) {
     return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)
             instanceof InetSocketAddress from
         ? from.getHostString()

@@ -153,7 +153,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
           SLOW_CONSUMER,
           ARCHIVE_BACKLOG_FULL,
           DISK_FULL,
-          QUOTA_EXCEEDED ->
+          QUOTA_EXCEEDED,
+          RATE_LIMITED ->
           Code.RESOURCE_EXHAUSTED;
       case NO_QUORUM,
           TIMED_OUT,
@@ -216,7 +217,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
       case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
       case SHUTTING_DOWN, OVERLOADED, REPLICA_UNAVAILABLE ->
           1000; // another node may be available sooner
-      case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
+      case SLOW_CONSUMER, RATE_LIMITED, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // waits for a database to recover
       case DISK_FULL -> 2000; // waits for a purge or for messages to expire
       default -> 0;

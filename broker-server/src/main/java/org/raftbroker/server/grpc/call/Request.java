@@ -20,8 +20,8 @@ public final class Request<T> {
   private static final int MAX_CHEAP_BYTES = 16 << 10;
 
   private final RequestDecoder<T> decoder;
-  private final boolean isCompressed;
   private final int wireBytes;
+  private boolean isCompressed;
   private byte[] frame;
   private long heapBytes = -1;
   private boolean isCompressionBomb;
@@ -86,6 +86,14 @@ public final class Request<T> {
       isCompressionBomb &= ((MessageLite) message).getSerializedSize() < bytes.length / 2;
     }
     return message;
+  }
+
+  /** Replaces the decoded message with its smaller encoding, and returns the encoded size. */
+  int encode() {
+    frame = ((MessageLite) message()).toByteArray();
+    isCompressed = false;
+    message = null;
+    return frame.length;
   }
 
   /**

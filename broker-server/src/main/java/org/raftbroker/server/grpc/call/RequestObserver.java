@@ -7,6 +7,9 @@ public interface RequestObserver {
   /** Called when messages are acknowledged, {@code nanos} after they arrived. */
   void onPublished(int messages, long bodyBytes, long nanos);
 
+  /** Called when messages exceed a rate limit, and are delayed or rejected. */
+  void onThrottled(int messages);
+
   /** Called when a fetch returns a message. */
   void onFetched(long frameBytes, long nanos);
 

@@ -7,12 +7,15 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.quota.Pacer;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SubjectPattern;
@@ -66,6 +69,26 @@ public record UnaryHandler<Q, A>(
   public interface Method<Q, A> {
     CompletableFuture<A> call(Caller caller, Q request);
 
+    /** Returns what a request costs under the rate limits, or null if they do not apply. */
+    default @Nullable RateCost cost(Caller caller, Q request) {
+      return null;
+    }
+
+    /** Wraps a method so that its calls wait for the rate limits. */
+    static <Q, A> Method<Q, A> paced(BiFunction<Caller, Q, RateCost> cost, Method<Q, A> does) {
+      return new Method<>() {
+        @Override
+        public CompletableFuture<A> call(Caller caller, Q request) {
+          return does.call(caller, request);
+        }
+
+        @Override
+        public RateCost cost(Caller caller, Q request) {
+          return cost.apply(caller, request);
+        }
+      };
+    }
+
     /** Reports a call that was rejected before {@link #call}. */
     default void onRejected(Caller caller, RuntimeException cause) {}
 
@@ -91,6 +114,9 @@ public record UnaryHandler<Q, A>(
   private static final long MAX_RESPONSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int RESPONSE_DIVISOR = 10;
+
+  /** A call's wait for the rate limits. */
+  private record Throttled(RateCost cost, Pacer.Ticket ticket, Runnable releaseMemory) {}
 
   @Override
   public ServerCall.Listener<Request<Q>> startCall(
@@ -121,6 +147,7 @@ public record UnaryHandler<Q, A>(
     private boolean isRunning;
     private FairLimiter.@Nullable Permit permit;
     private @Nullable Future<?> tooLate;
+    private @Nullable Throttled throttled;
 
     // Written before the handoff to the event loop, read after it.
     private @Nullable A reply;
@@ -144,13 +171,15 @@ public record UnaryHandler<Q, A>(
       }
       admit();
       if (deadline != null && !closed) {
-        long leftNanos = deadline.timeRemaining(TimeUnit.NANOSECONDS);
         tooLate =
             loop.schedule(
-                this::respondWithTimeout,
-                leftNanos - Math.min(leftNanos / RESPONSE_DIVISOR, MAX_RESPONSE_NANOS),
-                TimeUnit.NANOSECONDS);
+                this::respondWithTimeout, timeLeft(deadline).toNanos(), TimeUnit.NANOSECONDS);
       }
+    }
+
+    private static Duration timeLeft(Deadline end) {
+      long nanos = end.timeRemaining(TimeUnit.NANOSECONDS);
+      return Duration.ofNanos(nanos - Math.min(nanos / RESPONSE_DIVISOR, MAX_RESPONSE_NANOS));
     }
 
     private void admit() {
@@ -196,14 +225,20 @@ public record UnaryHandler<Q, A>(
       try {
         caller.requireCredential(); // recheck: the request may arrive long after the headers
         message = request().message();
+        if (request().isCompressionBomb()) {
+          loops.scheduler().markWasted();
+        }
+        RateCost unpaid = throttled == null ? method.cost(caller, message) : null;
+        if (unpaid != null && !unpaid.tryPay()) {
+          throttle(unpaid);
+          return;
+        }
       } catch (RuntimeException e) {
         reject(e);
         return;
       }
+      endThrottling();
       meter.setRetained(request().heapBytes());
-      if (request().isCompressionBomb()) {
-        loops.scheduler().markWasted();
-      }
       CompletableFuture<A> future;
       try {
         future = method.call(caller, message);
@@ -216,11 +251,41 @@ public record UnaryHandler<Q, A>(
       var unused = future.whenComplete(this);
     }
 
+    /** Gives up the call's permit, and admits the call again once its cost is paid. */
+    private void throttle(RateCost cost) {
+      String flow = caller.identity();
+      observer.onThrottled(cost.messages());
+      cost.requirePayable(flow, deadline == null ? Pacer.MAX_WAIT : timeLeft(deadline));
+      if (!meter.inbound().hasRoomToWait(cost.bytes())) {
+        throw cost.rejection(flow);
+      }
+      releasePermit();
+      int bytes = request().encode();
+      meter.setRetained(bytes);
+      throttled =
+          new Throttled(
+              cost,
+              cost.enqueue(flow, () -> resume(this::admit)),
+              meter.inbound().holdThrottled(bytes));
+    }
+
+    private void endThrottling() {
+      if (throttled != null) {
+        throttled.ticket.cancel();
+        throttled.releaseMemory.run();
+        throttled = null;
+      }
+    }
+
     /**
      * Sends an error shortly before the deadline. Unlike a client-side timeout, this error can tell
      * the client that a retry is safe.
      */
     private void respondWithTimeout() {
+      if (throttled != null) {
+        reject(throttled.cost.rejection(caller.identity()));
+        return;
+      }
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
           ErrorStatus.of(
@@ -320,6 +385,7 @@ public record UnaryHandler<Q, A>(
       closed = true;
       request = null;
       meter.setRetained(0);
+      endThrottling();
       if (tooLate != null) {
         tooLate.cancel(false);
       }

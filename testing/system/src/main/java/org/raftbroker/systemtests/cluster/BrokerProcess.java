@@ -158,13 +158,8 @@ public final class BrokerProcess {
   }
 
   public String httpBody(String path) {
-    return httpBody(path, HTTP_TIMEOUT);
-  }
-
-  public String httpBody(String path, Duration timeout) {
     try {
       HttpURLConnection connection = connect(path);
-      connection.setReadTimeout((int) timeout.toMillis());
       try (var body = connection.getInputStream()) {
         return new String(body.readAllBytes(), StandardCharsets.UTF_8);
       }

@@ -8,25 +8,20 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
+import org.raftbroker.localservers.Daemon;
+import org.raftbroker.localservers.LocalEnvoy;
 import org.raftbroker.localservers.PortBlock;
 
-/**
- * A real Envoy on this machine, configured from {@code deploy/envoy}. Only the addresses and the
- * directories differ, and clients may use certificates. Not thread-safe.
- */
+/** A running {@link LocalEnvoy}, whose clients may use certificates. Not thread-safe. */
 public final class EnvoyProcess implements AutoCloseable {
   /**
    * The system property for the Envoy binary's path. If it is not set, {@code deploy/envoy-binary}
@@ -34,10 +29,7 @@ public final class EnvoyProcess implements AutoCloseable {
    */
   private static final String PROGRAM = "envoy";
 
-  private static final String OWN_NODE = "address: 127.0.0.1, port_value: 9091";
-  private static final String OTHER_NODES = "address: broker-peers, port_value: 9091";
-  private static final Path SOURCE = ServerProgram.repository().resolve("deploy/envoy");
-  private static final Path CONTRACT = ServerProgram.repository().resolve("proto/target");
+  private static final String NO_CLIENT_CA = "validation_context: {}";
   private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -49,70 +41,30 @@ public final class EnvoyProcess implements AutoCloseable {
       Path program,
       String bootstrap,
       LocalCluster cluster,
+      int node,
       Map<String, String> changes,
       Path directory,
       Path log)
       throws IOException {
-    Files.createDirectories(directory);
-    Files.createDirectories(log.toAbsolutePath().getParent());
     Map<String, String> replacements = new LinkedHashMap<>(changes);
-    Set<String> missing = new HashSet<>(changes.keySet());
     replacements.putIfAbsent("/etc/envoy-tls", directory.resolve("tls").toString());
-    replacements.putIfAbsent("/etc/envoy-contract", CONTRACT.toRealPath().toString());
-    replacements.putIfAbsent("/etc/envoy", directory.toString());
-    replacements.putIfAbsent("address: 0.0.0.0, port_value: 8443", at(1));
-    replacements.putIfAbsent("address: 127.0.0.1, port_value: 9901", at(2));
-    replacements.putIfAbsent("address: 0.0.0.0, port_value: 9902", at(3));
-    replacements.putIfAbsent(OWN_NODE, atNode(cluster, 1));
-    replacements.putIfAbsent(OTHER_NODES, nodesExcept(cluster, 1));
-    for (int n = 1; n <= cluster.size(); n++) {
-      replacements.putIfAbsent("address: n" + n + ", port_value: 9091", atNode(cluster, n));
-    }
-    replacements.putIfAbsent(
-        "validation_context: {}",
-        "validation_context: {trusted_ca: {filename: " + directory.resolve("tls/ca.crt") + "}}");
-    for (String file :
-        List.of(
-            "clients.yaml",
-            "limits.yaml",
-            "global-limits.yaml",
-            "certificate.yaml",
-            "proxy-certificate.yaml",
-            "node-certificates.yaml",
-            "client-certificates.yaml",
-            bootstrap)) {
-      String text = Files.readString(SOURCE.resolve(file));
-      if (cluster.node(1).place().certificates().isEmpty()) {
-        text = text.replaceAll("(?s)# Begin: for secured nodes.*?# End", "");
-      }
-      missing.removeIf(text::contains);
-      for (Map.Entry<String, String> replacement : replacements.entrySet()) {
-        text = text.replace(replacement.getKey(), replacement.getValue());
-      }
-      Files.writeString(directory.resolve(file), text);
-    }
-    if (!missing.isEmpty()) {
-      throw new IllegalStateException(SOURCE + " does not have " + missing);
-    }
-    ProcessBuilder envoy =
-        new ProcessBuilder(
-                program.toString(),
-                "--config-path",
-                directory.resolve(bootstrap).toString(),
-                "--concurrency",
-                "2",
-                "--file-flush-interval-msec",
-                "100",
-                "--disable-hot-restart",
-                "--reject-unknown-dynamic-fields")
-            .redirectErrorStream(true)
-            .redirectOutput(log.toFile());
-    if (System.getProperty("os.name").equals("Linux")) {
-      // Give Envoy its own CPU share, as in a container; otherwise it competes with every client
-      // thread.
-      envoy.command().add(0, "setsid");
-    }
-    process = envoy.start();
+    replacements.putIfAbsent(NO_CLIENT_CA, clientCa(directory.resolve("tls/ca.crt")));
+    List<Integer> nodes =
+        IntStream.range(0, cluster.size())
+            .mapToObj(i -> cluster.node((node - 1 + i) % cluster.size() + 1).place().grpcPort())
+            .toList();
+    var envoy =
+        new LocalEnvoy(
+            ports.port(1),
+            ports.port(2),
+            ports.port(3),
+            nodes,
+            cluster.node(1).place().certificates().isPresent());
+    process =
+        Daemon.launch(
+            program,
+            envoy.configure(ServerProgram.repository(), directory, bootstrap, replacements),
+            log);
   }
 
   /** Returns the Envoy binary, if there is one for this machine; the first call may download it. */
@@ -123,7 +75,7 @@ public final class EnvoyProcess implements AutoCloseable {
     }
     try {
       Process finder =
-          new ProcessBuilder(SOURCE.resolveSibling("envoy-binary").toString())
+          new ProcessBuilder(ServerProgram.repository().resolve("deploy/envoy-binary").toString())
               .redirectError(ProcessBuilder.Redirect.INHERIT)
               .start();
       String found = new String(finder.getInputStream().readAllBytes(), UTF_8).strip();
@@ -140,6 +92,7 @@ public final class EnvoyProcess implements AutoCloseable {
    * Starts an Envoy, and waits until it accepts clients.
    *
    * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
+   * @param node the node to which a sidecar belongs
    * @param changes string replacements for the configuration files
    * @param directory the absolute path of the configuration directory; by default, certificates are
    *     in its {@code tls} subdirectory
@@ -148,12 +101,13 @@ public final class EnvoyProcess implements AutoCloseable {
       Path program,
       String bootstrap,
       LocalCluster cluster,
+      int node,
       Map<String, String> changes,
       Path directory,
       Path log) {
     EnvoyProcess envoy;
     try {
-      envoy = new EnvoyProcess(program, bootstrap, cluster, changes, directory, log);
+      envoy = new EnvoyProcess(program, bootstrap, cluster, node, changes, directory, log);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -181,40 +135,15 @@ public final class EnvoyProcess implements AutoCloseable {
             == metric("envoy_cluster_membership_total{envoy_cluster_name=\"nodes\"}");
   }
 
-  private String at(int port) {
-    return "address: 127.0.0.1, port_value: " + ports.port(port);
-  }
-
-  private static String atNode(LocalCluster cluster, int n) {
-    return "address: 127.0.0.1, port_value: " + cluster.node(n).place().grpcPort();
-  }
-
-  /**
-   * Returns the configuration changes that make an Envoy the sidecar of node {@code n} instead of
-   * node 1.
-   */
-  public static Map<String, String> beside(LocalCluster cluster, int n) {
-    return Map.of(OWN_NODE, atNode(cluster, n), OTHER_NODES, nodesExcept(cluster, n));
-  }
-
-  /** Lists one endpoint per node, because local nodes share an address and differ by port. */
-  private static String nodesExcept(LocalCluster cluster, int own) {
-    String nextEndpoint = "}}}\n              - endpoint: {address: {socket_address: {";
-    return IntStream.rangeClosed(1, cluster.size())
-        .filter(n -> n != own || cluster.size() == 1)
-        .mapToObj(n -> atNode(cluster, n))
-        .collect(Collectors.joining(nextEndpoint));
-  }
-
   /** Returns the changes that make a sidecar use a proxy's files from {@code brokerctl certs}. */
   public static Map<String, String> securedBy(Path certificates) {
-    return Map.of(
-        "/etc/envoy-proxy",
-        certificates.toString(),
-        "/etc/envoy-tls",
-        certificates.toString(),
-        "validation_context: {}",
-        "validation_context: {trusted_ca: {filename: " + certificates + "/clients.crt}}");
+    Map<String, String> changes = new LinkedHashMap<>(LocalEnvoy.certificatesIn(certificates));
+    changes.put(NO_CLIENT_CA, clientCa(certificates.resolve("clients.crt")));
+    return changes;
+  }
+
+  private static String clientCa(Path file) {
+    return "validation_context: {trusted_ca: {filename: " + file + "}}";
   }
 
   /** Returns the port for clients, on 127.0.0.1. */

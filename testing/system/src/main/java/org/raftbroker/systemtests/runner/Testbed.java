@@ -7,9 +7,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
@@ -131,8 +129,7 @@ final class Testbed implements AutoCloseable {
     Path program = EnvoyProcess.program().orElseThrow();
     List<String> addresses = new ArrayList<>();
     for (int n : brokers().all()) {
-      Map<String, String> changes = new HashMap<>(EnvoyProcess.beside(cluster(), n));
-      changes.putAll(EnvoyProcess.securedBy(Brokerctl.proxyCertificates(certificates)));
+      var changes = EnvoyProcess.securedBy(Brokerctl.proxyCertificates(certificates));
       String name = "envoy-" + n;
       EnvoyProcess envoy =
           own(
@@ -140,6 +137,7 @@ final class Testbed implements AutoCloseable {
                   program,
                   "sidecar.yaml",
                   cluster(),
+                  n,
                   changes,
                   directory.resolve(name),
                   logs().resolve(name + ".log")));

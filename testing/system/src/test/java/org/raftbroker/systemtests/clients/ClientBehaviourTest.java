@@ -141,6 +141,18 @@ class ClientBehaviourTest {
   }
 
   @Test
+  void throttledCallKeepsItsTimeoutAndDoesNotDelayOtherSubjects() {
+    setQuota(Tenant.newBuilder().setBytesPerSecond(1));
+    client.connect(address(1), Duration.ofSeconds(3), "");
+
+    assertThat(client.publish(group + ".a", "x".repeat(1_000))).startsWith("error ");
+
+    assertThat(client.publish(subject, "a")).isEqualTo("1");
+    setQuota(Tenant.newBuilder().setBytesPerSecond(0));
+    assertThat(client.publish(group + ".a", "b")).as("the first is not stored late").isEqualTo("1");
+  }
+
+  @Test
   void rejectedSubjectDoesNotDelayOtherSubjects() {
     setQuota(Tenant.newBuilder().setMaxSubjects(1));
     assertThat(client.publish(group + ".first", "a")).isEqualTo("1");

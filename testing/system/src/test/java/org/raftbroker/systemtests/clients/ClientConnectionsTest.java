@@ -35,7 +35,6 @@ import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.proto.admin.GroupSettings;
-import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.ClientDriver;
@@ -95,9 +94,9 @@ class ClientConnectionsTest {
     try (Envoy envoy =
             Envoy.start(
                 Envoy.programOrSkip(),
-                Envoy.Place.BESIDE_NODE_1,
+                Envoy.Place.beside(leader),
                 cluster,
-                EnvoyProcess.beside(cluster, leader),
+                Map.of(),
                 directory,
                 TestLogs.directory("ClientConnectionsTest.envoy-" + fault + ".log"));
         NodeClient plain = envoy.clientAt("127.0.0.1");

@@ -627,6 +627,24 @@ class EnvoyTest {
         assertThat(response.body()).contains("unknown field 'data'", "body");
       }
 
+      String large = misspelled.replace("\"k\"", "\"" + "\\\"".repeat(1 << 18) + "\"");
+      assertThat(post(http, json(envoy, "Publish", large)).body()).contains("unknown field 'data'");
+      String many = "{\"settlements\": [" + "{},".repeat(200_001) + "{}]}";
+      assertThat(post(http, json(envoy, "Settle", many)).body())
+          .contains("more than 200000 values");
+      assertThat(post(http, json(envoy, "Publish?token=hunter2", misspelled)).statusCode())
+          .isEqualTo(415);
+      Awaitility.await().atMost(TIMEOUT).until(() -> envoy.calls().size() == requests.size() + 3);
+      assertThat(envoy.calls()).noneMatch(call -> call.method().contains("hunter2"));
+      String misplaced = "{\"messages\": [{\"subject\": \"envoy.fields\"}], \"body\": \"aGk=\"}";
+      assertThat(post(http, json(envoy, "PublishBatch", misplaced)).body())
+          .contains("unknown field 'body'");
+      for (String type : List.of("application/grpc-json", "application/grpc-web+json")) {
+        assertThat(
+                post(http, json(envoy, "Publish", misspelled).setHeader("content-type", type))
+                    .statusCode())
+            .isEqualTo(415);
+      }
       assertThat(post(http, json(envoy, "Publish", valid)).body()).isEqualTo("{\"id\":\"1\"}");
     }
   }

@@ -132,9 +132,7 @@ class MemoryBudgetsTest {
 
   private static void sample(BrokerProcess node, Map<String, Long> peaks) {
     peaks.merge("resident", node.residentBytes(), Math::max);
-    // With a full heap and shared CPUs, the nodes spend up to half of their time in full
-    // collections.
-    node.httpBody("/metrics", TIMEOUT)
+    node.httpBody("/metrics")
         .lines()
         .filter(line -> line.matches("broker_(unread_bytes|publishes_waiting) .*"))
         .map(line -> line.split(" ", -1))

@@ -17,11 +17,16 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
+import org.raftbroker.localservers.LocalPrometheus;
 import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Program;
+import org.raftbroker.systemtests.support.Repository;
 
 /** A real Prometheus on this machine. Not thread-safe. */
 final class Prometheus implements AutoCloseable {
@@ -32,16 +37,17 @@ final class Prometheus implements AutoCloseable {
   private final HttpClient http = HttpClient.newBuilder().connectTimeout(TIMEOUT).build();
   private final Program program;
 
-  private Prometheus(Path config, Path directory, Path log) {
+  private Prometheus(LocalCluster cluster, UnaryOperator<String> edit, Path directory, Path log)
+      throws IOException {
+    List<Integer> targets =
+        IntStream.rangeClosed(1, cluster.size())
+            .mapToObj(n -> cluster.node(n).place().httpPort())
+            .toList();
+    var server = new LocalPrometheus(ports.port(1), targets);
     try {
       program =
-          Program.start(
-              log,
-              "prometheus",
-              "--config.file=" + config,
-              "--storage.tsdb.path=" + directory.resolve("prometheus"),
-              "--web.listen-address=" + address());
-    } catch (UncheckedIOException e) {
+          Program.start(log, "prometheus", server.configure(Repository.ROOT, directory, edit));
+    } catch (IOException | UncheckedIOException e) {
       ports.close();
       throw e;
     }
@@ -56,8 +62,10 @@ final class Prometheus implements AutoCloseable {
    *
    * @param directory the data directory
    */
-  static Prometheus start(Path config, Path directory, Path log) {
-    Prometheus prometheus = new Prometheus(config, directory, log);
+  static Prometheus start(
+      LocalCluster cluster, UnaryOperator<String> edit, Path directory, Path log)
+      throws IOException {
+    Prometheus prometheus = new Prometheus(cluster, edit, directory, log);
     try {
       Awaitility.await("Prometheus answers; " + log + " is its log")
           .atMost(START_TIMEOUT)

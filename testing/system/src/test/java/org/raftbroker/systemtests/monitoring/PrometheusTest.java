@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -86,7 +85,8 @@ class PrometheusTest {
                 .setSettings(GroupSettings.newBuilder().addSubjects("watched"))
                 .build());
     Path log = TestLogs.directory("PrometheusTest.prometheus.log");
-    try (Prometheus prometheus = Prometheus.start(config(cluster), directory, log);
+    try (Prometheus prometheus =
+            Prometheus.start(cluster, PrometheusTest::withShortTimes, directory, log);
         Inbox<MessageResponse> subscription = subscribe(cluster.client(2))) {
       assertThat(subscription).isNotNull();
 
@@ -222,19 +222,11 @@ class PrometheusTest {
         .replace("$shard", ".*");
   }
 
-  private Path config(LocalCluster cluster) throws IOException {
-    String rules = withShortOffsets(Files.readString(Rule.FILE));
-    Files.writeString(directory.resolve("rules.yaml"), PENDING.matcher(rules).replaceAll("$1 5s"));
-    return Files.writeString(
-        directory.resolve("prometheus.yaml"),
-        """
-        global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
-        rule_files: [rules.yaml]
-        scrape_configs:
-          - job_name: raftbroker
-            static_configs: [{targets: ["%s"]}]
-        """
-            .formatted(String.join("\", \"", targets(cluster))));
+  private static String withShortTimes(String file) {
+    return PENDING
+        .matcher(withShortOffsets(file))
+        .replaceAll("$1 5s")
+        .replace("_interval: 15s", "_interval: 1s");
   }
 
   private static List<String> targets(LocalCluster cluster) {

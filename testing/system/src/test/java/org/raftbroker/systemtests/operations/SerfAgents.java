@@ -5,9 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.raftbroker.localservers.LocalSerf;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.Command;
 import org.raftbroker.systemtests.support.Program;
+import org.raftbroker.systemtests.support.Repository;
 
 /** Real Serf agents on this machine that form one cluster; numbered from 1. Not thread-safe. */
 final class SerfAgents implements AutoCloseable {
@@ -23,7 +25,7 @@ final class SerfAgents implements AutoCloseable {
     Program.requireOrSkip("apt-get install serf", "serf");
   }
 
-  static SerfAgents start(int count, Path logs) {
+  static SerfAgents start(int count, Path logs) throws IOException {
     SerfAgents agents = new SerfAgents(logs);
     for (int n = 1; n <= count; n++) {
       agents.start(n);
@@ -31,18 +33,15 @@ final class SerfAgents implements AutoCloseable {
     return agents;
   }
 
-  private void start(int n) {
+  private void start(int n) throws IOException {
+    var agent =
+        new LocalSerf(
+            "machine" + n, ports.port(2 * n - 1), ports.port(2 * n), List.of(ports.port(1)));
     agents.add(
         Program.start(
             logs.resolve("serf" + n + ".log"),
             "serf",
-            "agent",
-            "-node=machine" + n,
-            "-bind=127.0.0.1:" + ports.port(2 * n - 1),
-            "-rpc-addr=" + rpc(n),
-            "-retry-join=127.0.0.1:" + ports.port(1),
-            "-retry-interval=500ms",
-            "-profile=local"));
+            agent.configure(Repository.ROOT, logs.resolve("keyring.json"))));
   }
 
   String rpc(int n) {

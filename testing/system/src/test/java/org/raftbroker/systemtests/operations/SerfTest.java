@@ -28,7 +28,7 @@ class SerfTest {
   @TempDir Path directory;
 
   @Test
-  void brokersRegisterWithTheirAgentsAndOutliveThem() {
+  void brokersRegisterWithTheirAgentsAndOutliveThem() throws Exception {
     SerfAgents.requireOrSkip();
     try (SerfAgents agents = SerfAgents.start(3, directory)) {
       LocalCluster cluster =

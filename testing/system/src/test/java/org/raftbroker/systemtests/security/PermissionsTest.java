@@ -14,7 +14,6 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,7 +23,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -33,8 +31,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.openqa.selenium.WebDriverException;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
@@ -69,7 +66,6 @@ import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.Browser;
-import org.raftbroker.systemtests.support.ClientDriver;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.Rejection;
@@ -78,6 +74,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 /** Tests the permissions and quotas of authenticated callers. */
 @Tag("system")
 @Tag("slow")
+@ResourceLock(Browser.NETWORK_LOCK)
 class PermissionsTest {
   @TempDir static Path directory;
   private static SecuredCluster cluster;
@@ -335,40 +332,6 @@ class PermissionsTest {
       assertThat(cluster.nodes.client(1).publish("tokens", "later"))
           .isEqualTo(shouldLinger.next().getId());
     }
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"java", "go", "python", "node"})
-  void aPublisherAtItsQuotaSlowsDownAndKeepsItsOrder(String language) throws Exception {
-    Path secrets = cluster.certs.resolve("clients/shop");
-    Files.writeString(secrets.resolve("token"), cluster.key(language, Action.PUBLISH));
-    cluster.tenant(language, Tenant.newBuilder().setMessagesPerSecond(500));
-    try (ClientDriver client = ClientDriver.start(language)) {
-      client.connect(cluster.address(2), TIMEOUT, secrets.toString());
-      assertThat(client.publish("forbidden", "a")).startsWith("error NOT_PERMITTED");
-      long begin = System.nanoTime();
-
-      String ids = client.ask("stream", language + ".a", 1_500);
-
-      assertThat(ids)
-          .isEqualTo(
-              IntStream.rangeClosed(1, 1_500)
-                  .mapToObj(Integer::toString)
-                  .collect(Collectors.joining(",")));
-      assertThat(Duration.ofNanos(System.nanoTime() - begin)).isGreaterThan(Duration.ofSeconds(1));
-    }
-  }
-
-  @Test
-  void throttledTenantGetsARetryDelayAndOthersAreUnaffected() {
-    cluster.tenant("loud", Tenant.newBuilder().setBytesPerSecond(10));
-    cluster.tenant("quiet", Tenant.newBuilder().setBytesPerSecond(10));
-    NodeClient client = cluster.nodes.client(2);
-
-    client.publish("loud.a", "x".repeat(10_000));
-
-    assertExceeded("10 bytes per second", () -> client.publish("loud.b", "x"));
-    assertThat(client.publish("quiet.a", "x")).isEqualTo(1);
   }
 
   @Test

@@ -21,9 +21,9 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** An {@link EnvoyProcess} for tests: it has its own CA and logs all calls. Not thread-safe. */
 public final class Envoy implements AutoCloseable {
-  /** The publish rate limit, as written in limits.yaml. */
+  /** The limit on publish calls, as written in limits.yaml. */
   public static final String PUBLISH_LIMIT =
-      "&publish {tokens_per_fill: 2000, fill_interval: 1s, max_tokens: 4000}";
+      "&publish {tokens_per_fill: 12000, fill_interval: 1s, max_tokens: 12000}";
 
   /** The log sampling rate for successful calls, as written in clients.yaml. */
   static final String ONLY_FAILURES_LOGGED = "percent_sampled: {numerator: 0}";
@@ -37,14 +37,12 @@ public final class Envoy implements AutoCloseable {
   private final EnvoyProcess envoy;
 
   /** How Envoy is deployed relative to the nodes. */
-  public enum Place {
-    BESIDE_NODE_1("sidecar.yaml"),
-    IN_FRONT_OF_ALL("front.yaml");
+  public record Place(String bootstrap, int node) {
+    public static final Place BESIDE_NODE_1 = beside(1);
+    public static final Place IN_FRONT_OF_ALL = new Place("front.yaml", 1);
 
-    private final String bootstrap;
-
-    Place(String bootstrap) {
-      this.bootstrap = bootstrap;
+    public static Place beside(int node) {
+      return new Place("sidecar.yaml", node);
     }
   }
 
@@ -61,7 +59,9 @@ public final class Envoy implements AutoCloseable {
     certificates.writeServers(directory.resolve("tls"));
     Map<String, String> replacements = new LinkedHashMap<>(changes);
     replacements.putIfAbsent(ONLY_FAILURES_LOGGED, "percent_sampled: {numerator: 100}");
-    envoy = EnvoyProcess.start(program, place.bootstrap, cluster, replacements, directory, log);
+    envoy =
+        EnvoyProcess.start(
+            program, place.bootstrap, cluster, place.node, replacements, directory, log);
   }
 
   /**
@@ -134,7 +134,12 @@ public final class Envoy implements AutoCloseable {
 
   /** Edits the limits file while Envoy is running, as an operator would. */
   public void changeLimits(Map<String, String> texts) {
-    Path limits = directory.resolve("limits.yaml");
+    change("limits.yaml", texts);
+  }
+
+  /** Edits a reloadable file. */
+  public void change(String file, Map<String, String> texts) {
+    Path limits = directory.resolve(file);
     try {
       String text = Files.readString(limits);
       for (Map.Entry<String, String> change : texts.entrySet()) {
@@ -143,7 +148,7 @@ public final class Envoy implements AutoCloseable {
         }
         text = text.replace(change.getKey(), change.getValue());
       }
-      Path next = Files.writeString(directory.resolve("limits.yaml.next"), text);
+      Path next = Files.writeString(directory.resolve(file + ".next"), text);
       Files.move(next, limits, StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -7,9 +7,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.raftbroker.localservers.Daemon;
 
 /** An external program that runs on this machine during a test. */
 public final class Program implements AutoCloseable {
@@ -50,14 +52,12 @@ public final class Program implements AutoCloseable {
 
   /** Starts a program and redirects all its output to {@code log}. */
   public static Program start(Path log, String... command) {
+    return start(log, command[0], List.of(command).subList(1, command.length));
+  }
+
+  public static Program start(Path log, String name, List<String> arguments) {
     try {
-      Files.createDirectories(log.toAbsolutePath().getParent());
-      return new Program(
-          command[0],
-          new ProcessBuilder(command)
-              .redirectErrorStream(true)
-              .redirectOutput(log.toFile())
-              .start());
+      return new Program(name, Daemon.launch(Path.of(name), arguments, log));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft;
+package org.raftbroker.time;
 
 import java.time.Duration;
 import java.util.Comparator;
@@ -6,11 +6,9 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
 import java.util.random.RandomGenerator;
-import org.raftbroker.time.BackgroundTasks;
-import org.raftbroker.time.Scheduler;
 
 /** Runs tasks on the test's thread when the test advances the time. */
-final class ManualScheduler implements Scheduler {
+public final class ManualScheduler implements Scheduler {
   private final Queue<Task> queue =
       new PriorityQueue<>(Comparator.comparingLong(Task::dueNanos).thenComparingLong(Task::order));
   private final Random random = new Random(1);
@@ -20,7 +18,7 @@ final class ManualScheduler implements Scheduler {
 
   private record Task(long dueNanos, long order, Runnable action) {}
 
-  void advance(Duration by) {
+  public void advance(Duration by) {
     long endNanos = nowNanos + by.toNanos();
     while (!queue.isEmpty() && queue.element().dueNanos <= endNanos) {
       Task task = queue.remove();

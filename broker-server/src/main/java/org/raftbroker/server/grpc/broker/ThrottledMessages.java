@@ -1,0 +1,258 @@
+package org.raftbroker.server.grpc.broker;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.policy.Policy;
+import org.raftbroker.engine.quota.Pacer;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.raft.PublishFence;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.call.RateCost;
+import org.raftbroker.server.transport.InboundFlow;
+
+/**
+ * The messages of a publish stream that wait for rate limits. Frames are divided into slices, so
+ * that results keep arriving at any rate. With unordered results, each tenant with a rate quota has
+ * its own queue, which the stream's other messages can pass. Confined to the call's event loop.
+ */
+final class ThrottledMessages {
+  private static final double SLICE_SECONDS = 0.1;
+
+  /** The estimated size of a slice and its ticket, without the messages. */
+  private static final long SLICE_BYTES = 768;
+
+  private static final long SUBJECT_BYTES = 96;
+
+  /** Below the default timeout of the 1.3 libraries, which do not say how long they wait. */
+  private static final Duration DEFAULT_UNORDERED_WAIT = Duration.ofSeconds(25);
+
+  private final Quotas quotas;
+  private final Caller caller;
+  private final InboundFlow inbound;
+  private final PublishFence fence;
+  private final int maxSliceBytes;
+  private final boolean isUnordered;
+  private final Runnable onPaid;
+  private final Map<String, Queue<Slice>> queueByTenant = new HashMap<>();
+
+  // Assigns the queues. It is fixed while messages wait, because a subject that changed queues
+  // would be reordered.
+  private Policy policy;
+  private long bytes;
+
+  /** Consecutive messages of a stream, and their estimated decoded size. */
+  record Released(List<PublishRequest> messages, long firstSequence, long heapBytes) {}
+
+  /**
+   * Creates empty queues. {@code onPaid} runs on any thread when {@link #poll} may have a result.
+   */
+  ThrottledMessages(
+      Quotas quotas,
+      Caller caller,
+      InboundFlow inbound,
+      PublishFence fence,
+      int maxSliceBytes,
+      boolean isUnordered,
+      Runnable onPaid) {
+    this.quotas = quotas;
+    this.caller = caller;
+    this.inbound = inbound;
+    this.fence = fence;
+    this.maxSliceBytes = maxSliceBytes;
+    this.isUnordered = isUnordered;
+    this.onPaid = onPaid;
+    this.policy = quotas.policy();
+  }
+
+  /** Pays for a frame and returns true if all of it can be published now. */
+  boolean tryPass(List<PublishRequest> frame) {
+    return isEmpty() && RateCost.of(quotas, caller, frame).tryPay();
+  }
+
+  /**
+   * Queues a frame of the given decoded size, and returns how many of its messages exceed a limit.
+   */
+  int add(PublishStreamRequest request, long firstSequence, long heapBytes) {
+    List<PublishRequest> frame = request.getMessagesList();
+    Duration maxWait = maxWait(request);
+    if (isEmpty()) {
+      policy = quotas.policy();
+    }
+    int delayed = 0;
+    int from = 0;
+    while (from < frame.size()) {
+      RateCost cost = costOfFirstSlice(frame.subList(from, frame.size()));
+      Slice slice =
+          new Slice(
+              frame.subList(from, from + cost.messages()),
+              firstSequence + from,
+              heapBytes * cost.messages() / frame.size(),
+              cost,
+              maxWait);
+      queueByTenant
+          .computeIfAbsent(tenantOf(frame.get(from)), tenant -> new ArrayDeque<>())
+          .add(slice);
+      if (cost.tryPay()) {
+        slice.markPaid();
+      } else {
+        slice.ticket = cost.enqueue(this, slice::markPaid);
+        delayed += cost.messages();
+      }
+      from += cost.messages();
+    }
+    return delayed;
+  }
+
+  private Duration maxWait(PublishStreamRequest request) {
+    if (!inbound.hasRoomToWait(request.getSerializedSize())) {
+      return Duration.ZERO;
+    }
+    if (request.getMaxWaitMillis() == 0) {
+      return isUnordered ? DEFAULT_UNORDERED_WAIT : ChronoUnit.FOREVER.getDuration();
+    }
+    return Duration.ofMillis(Integer.toUnsignedLong(request.getMaxWaitMillis()));
+  }
+
+  private RateCost costOfFirstSlice(List<PublishRequest> messages) {
+    String tenant = tenantOf(messages.get(0));
+    RateCost cost = RateCost.of(quotas, caller, messages.subList(0, 1));
+    for (PublishRequest next : messages.subList(1, messages.size())) {
+      boolean isFull =
+          cost.seconds() >= SLICE_SECONDS
+              || cost.bytes() + next.getSerializedSize() > maxSliceBytes;
+      if (isFull || !tenantOf(next).equals(tenant)) {
+        break;
+      }
+      cost.add(next.getSubject(), next);
+    }
+    return cost;
+  }
+
+  private String tenantOf(PublishRequest message) {
+    return isUnordered ? policy.rateLimitedTenantOf(message.getSubject()) : "";
+  }
+
+  /**
+   * Removes the next messages to publish, or returns null if all messages must still wait. Messages
+   * whose subjects are fenced do not wait, because they will be rejected. Call it regularly,
+   * because it also fences the subjects of overdue messages.
+   */
+  @Nullable Released poll() {
+    for (Queue<Slice> queue : queueByTenant.values()) {
+      Slice slice = queue.element();
+      slice.fenceIfOverdue();
+      if (slice.isPaid || slice.isFenced()) {
+        queue.remove();
+        queueByTenant.values().removeIf(Queue::isEmpty);
+        slice.release();
+        return slice.decode();
+      }
+    }
+    return null;
+  }
+
+  /** Drops all messages, which then get no results. */
+  void clear() {
+    queueByTenant.values().forEach(queue -> queue.forEach(Slice::release));
+    queueByTenant.clear();
+  }
+
+  boolean isEmpty() {
+    return queueByTenant.isEmpty();
+  }
+
+  /** Returns whether the stream must stop reading until {@link #poll} has returned messages. */
+  boolean isFull() {
+    return !isEmpty() && !inbound.hasRoomToReadAhead();
+  }
+
+  long heapBytes() {
+    return bytes;
+  }
+
+  private final class Slice {
+    // Encoded again, because decoded messages are larger and retain their whole frame.
+    private final byte[] batch;
+    private final long firstSequence;
+    private final long decodedBytes;
+    private final List<Subject> subjects;
+    private final RateCost cost;
+    private final Duration maxWait;
+    private final long arrivedNanos = System.nanoTime();
+    private final Runnable releaseMemory;
+    private Pacer.@Nullable Ticket ticket;
+    private volatile boolean isPaid;
+
+    Slice(
+        List<PublishRequest> messages,
+        long firstSequence,
+        long decodedBytes,
+        RateCost cost,
+        Duration maxWait) {
+      this.batch = PublishBatchRequest.newBuilder().addAllMessages(messages).build().toByteArray();
+      this.firstSequence = firstSequence;
+      this.decodedBytes = Math.max(decodedBytes, batch.length);
+      this.subjects =
+          messages.stream()
+              .map(PublishRequest::getSubject)
+              .distinct()
+              .map(Subject::accepted)
+              .toList();
+      this.cost = cost;
+      this.maxWait = maxWait;
+      this.releaseMemory = inbound.holdThrottled(size());
+      bytes += size();
+    }
+
+    long size() {
+      return SLICE_BYTES
+          + batch.length
+          + subjects.stream().mapToLong(subject -> SUBJECT_BYTES + subject.name().length()).sum();
+    }
+
+    void fenceIfOverdue() {
+      if (!isPaid && maxWait.minusNanos(System.nanoTime() - arrivedNanos).isNegative()) {
+        BrokerException cause = cost.rejection(ThrottledMessages.this);
+        subjects.forEach(subject -> fence.fence(subject, cause));
+      }
+    }
+
+    boolean isFenced() {
+      return subjects.stream().allMatch(subject -> fence.causeOf(subject) != null);
+    }
+
+    void markPaid() {
+      isPaid = true;
+      onPaid.run();
+    }
+
+    void release() {
+      bytes -= size();
+      releaseMemory.run();
+      if (ticket != null) {
+        ticket.cancel();
+      }
+    }
+
+    Released decode() {
+      try {
+        return new Released(
+            PublishBatchRequest.parseFrom(batch).getMessagesList(), firstSequence, decodedBytes);
+      } catch (InvalidProtocolBufferException e) {
+        throw new IllegalStateException("cannot decode messages that this node has encoded", e);
+      }
+    }
+  }
+}

@@ -1,0 +1,126 @@
+package org.raftbroker.server.grpc.call;
+
+import com.google.protobuf.MessageLite;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.raftbroker.engine.quota.Charge;
+import org.raftbroker.engine.quota.Pacer;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.quota.RateLimit;
+import org.raftbroker.engine.quota.Sender;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.server.access.Caller;
+
+/**
+ * Adds up what a request costs its client and its tenants, and pays it to the {@link Pacer}. Not
+ * thread-safe.
+ */
+public final class RateCost {
+  private final Quotas quotas;
+  private final Caller caller;
+  private final Action action;
+  private final boolean hasClientLimit;
+  private final Map<String, Charge> byTenant = new HashMap<>();
+  private int messages;
+  private long bytes;
+
+  /** Creates an empty cost for requests that need the given permission. */
+  public RateCost(Quotas quotas, Caller caller, Action action) {
+    this.quotas = quotas;
+    this.caller = caller;
+    this.action = action;
+    this.hasClientLimit = !caller.rateLimit().get().equals(RateLimit.NONE);
+  }
+
+  /** Returns the cost of publishing messages. */
+  public static RateCost of(Quotas quotas, Caller caller, List<PublishRequest> requests) {
+    RateCost cost = new RateCost(quotas, caller, Action.PUBLISH);
+    requests.forEach(request -> cost.add(request.getSubject(), request));
+    return cost;
+  }
+
+  /** Counts an unvalidated request as one message of its encoded size, and returns this cost. */
+  public RateCost add(String subject, MessageLite request) {
+    int size = request.getSerializedSize();
+    messages++;
+    bytes += size;
+    String tenant = quotas.policy().rateLimitedTenantOf(subject);
+    if (!tenant.isEmpty() && isPermitted(subject)) {
+      byTenant.compute(
+          tenant,
+          (name, sum) ->
+              sum == null ? tenantCharge(name, Subject.accepted(subject), size) : sum.plus(size));
+    }
+    return this;
+  }
+
+  private Charge tenantCharge(String tenant, Subject subject, int size) {
+    return new Charge(Charge.Scope.TENANT, tenant, () -> quotas.rateOf(subject), 1, size);
+  }
+
+  /** Keeps callers from using the quota of a tenant to which they have no access. */
+  private boolean isPermitted(String subject) {
+    try {
+      caller.require(action, new Subject(subject));
+      return true;
+    } catch (BrokerException reportedByHandler) {
+      return false;
+    }
+  }
+
+  public int messages() {
+    return messages;
+  }
+
+  public long bytes() {
+    return bytes;
+  }
+
+  /** Returns how long the request uses the whole of its tightest limit. */
+  public double seconds() {
+    return charges().stream().mapToDouble(Charge::seconds).max().orElse(0);
+  }
+
+  /** Pays and returns true if the request need not wait. */
+  public boolean tryPay() {
+    return (byTenant.isEmpty() && !hasClientLimit) || quotas.pacer().tryPay(charges());
+  }
+
+  /**
+   * Waits behind the earlier requests of a flow, after {@link #tryPay} has failed.
+   *
+   * @param onPaid runs on any thread, and must not block
+   */
+  public Pacer.Ticket enqueue(Object flow, Runnable onPaid) {
+    return quotas.pacer().enqueue(sender(flow), charges(), onPaid);
+  }
+
+  /** See {@link Pacer#requirePayable}. */
+  void requirePayable(Object flow, Duration timeout) {
+    quotas.pacer().requirePayable(sender(flow), charges(), timeout);
+  }
+
+  /** Returns the error for a request that cannot wait any longer. */
+  public BrokerException rejection(Object flow) {
+    return quotas.pacer().rejection(sender(flow), charges());
+  }
+
+  private Sender sender(Object flow) {
+    return new Sender(caller.publisher(), flow);
+  }
+
+  private List<Charge> charges() {
+    List<Charge> charges = new ArrayList<>(byTenant.values());
+    if (hasClientLimit) {
+      charges.add(
+          new Charge(Charge.Scope.CLIENT, caller.publisher(), caller.rateLimit(), messages, bytes));
+    }
+    return charges;
+  }
+}
