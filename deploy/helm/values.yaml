@@ -65,11 +65,22 @@ envoy:
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 256Mi}
+  # What each client may publish at each node; 0 means no limit. Changes do not restart pods.
+  publishRate: {messagesPerSecond: 10000, bytesPerSecond: 32MiB}
   # The Secret with the tls.crt and tls.key presented to clients. Specify your own Secret to use a certificate from a
   # public CA.
   certificateSecret: broker-proxy
   # Overrides for files in the envoy directory, by name: --set-file 'envoy.files.limits\.yaml=limits.yaml'
   files: {}
+
+# Gossip through a Serf sidecar instead of JGroups. Needs the Secret broker-serf with the encryption key.
+serf:
+  enabled: false
+  # Any image with serf on its path, such as the image of docker/serf.Dockerfile.
+  image: raftbroker-serf:0.9.4
+  resources:
+    requests: {cpu: 10m, memory: 16Mi}
+    limits: {memory: 64Mi}
 
 # The Service broker-external, for clients outside Kubernetes.
 external:

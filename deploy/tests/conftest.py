@@ -12,6 +12,7 @@ ENVOY_VARIANTS = {
     ),
 }
 VARIANTS = ENVOY_VARIANTS | {
+    "chart-serf": lambda: chart(example("serf setting")),
     "chart-without-envoy": lambda: chart(
         "{envoy: {enabled: false}, oneMachine: true, settings: {shutdown: {timeout: 90s}},"
         " external: {enabled: true, type: NodePort, sourceRanges: [10.0.0.0/8]}}"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from manifests import ROOT, named, run
+from manifests import ROOT, chart, named, run
 from test_kubernetes import broker_settings
 
 BOOTSTRAPS = ("sidecar.yaml", "front.yaml")
@@ -58,6 +58,8 @@ def test_stream_limits_match_broker(with_envoy):
     limit = int(broker_settings(with_envoy)["limits.maxStreamsPerConnection"])
     downstream = connection_manager(resource(with_envoy.files["clients.yaml"], "Listener"))["http2_protocol_options"]
     assert downstream["max_concurrent_streams"] == limit + UNARY_CALLS_PER_CONNECTION
+    # Otherwise, a few throttled publish streams would block their connection.
+    assert downstream["initial_connection_window_size"] >= 64 * downstream["initial_stream_window_size"]
     for http2 in map(upstream_http2, bootstraps(with_envoy.files)):
         streams = http2["max_concurrent_streams"]
         assert streams <= limit
@@ -77,15 +79,26 @@ def test_front_proxy_matches_sidecar(with_envoy):
 
 def test_rate_limits_match_api(with_envoy):
     limits = resource(with_envoy.files["limits.yaml"], "TypedExtensionConfig")["typed_config"]
-    limited = {e["value"] for d in limits["descriptors"] for e in d["entries"] if e["key"] == "method"} - {"other"}
     api = (ROOT / "proto/src/main/proto/broker.proto").read_text()
-    methods = {f"/broker.Broker/{name}" for name in re.findall(r"^ +rpc (\w+)\(", api, re.MULTILINE)}
-    assert limited <= methods
-    # Exactly the methods without their own limit must count as "other".
-    for match in (action.get("header_value_match") for rule in limits["rate_limits"] for action in rule["actions"]):
-        if match and match["descriptor_key"] == "method":
-            [header] = match["headers"]
-            assert {m for m in methods if re.fullmatch(header["string_match"]["safe_regex"]["regex"], m)} == limited
+    unary = re.findall(r"^ +rpc (\w+)\(\w+\) returns \(\w+\)", api, re.MULTILINE)
+    kinds = [rule["actions"][0]["header_value_match"] for rule in limits["rate_limits"]]
+    assert {d["entries"][0]["value"] for d in limits["descriptors"]} == {kind["descriptor_value"] for kind in kinds}
+    # The low limit for other calls suits only streams.
+    patterns = {header["string_match"]["safe_regex"]["regex"] for kind in kinds for header in kind["headers"]}
+    assert sorted(name for pattern in patterns for name in re.findall(r"[(|](\w+)", pattern)) == sorted(unary)
+
+
+def test_limits_precede_filters_that_parse(with_envoy):
+    filters = connection_manager(resource(with_envoy.files["clients.yaml"], "Listener"))["http_filters"]
+    assert [f["name"].split(".")[-1] for f in filters[:4]] == ["cors", "grpc_web", "limits", "global-limits"]
+
+
+def test_chart_sets_publish_rate_without_restart():
+    default, changed = chart("{}"), chart("envoy: {publishRate: {messagesPerSecond: 2000000, bytesPerSecond: 1GiB}}")
+    shipped = (ROOT / "deploy/envoy/publish-rate.yaml").read_text()
+    assert yaml.safe_load(default.files["publish-rate.yaml"]) == yaml.safe_load(shipped)
+    assert re.findall(r'value: "(.*)"', changed.files["publish-rate.yaml"]) == ["2000000", "1GiB"]
+    assert changed.stateful_set == default.stateful_set
 
 
 def test_known_json_fields_match_api(with_envoy):
@@ -99,7 +112,7 @@ def test_container_matches_configuration(with_envoy):
     files, mounts = with_envoy.files, {m["name"]: m["mountPath"] for m in with_envoy.envoy["volumeMounts"]}
     assert {f"{mounts['envoy']}/sidecar.yaml", "--reject-unknown-dynamic-fields"} <= set(with_envoy.envoy["args"])
     assert files["sidecar.yaml"].count(f"path: {mounts['envoy']}/clients.yaml") == 1
-    for name in ("certificate", "client-certificates", "limits", "global-limits"):
+    for name in ("certificate", "client-certificates", "limits", "global-limits", "publish-rate"):
         assert files["clients.yaml"].count(f"path: {mounts['envoy']}/{name}.yaml") == 1
     assert files["clients.yaml"].count(f"proto_descriptor: {mounts['contract']}/{DESCRIPTOR_SET.name}") == 1
     assert files["proxy-certificate.yaml"].count(f"filename: {mounts['proxy']}/tls.crt") == 1
@@ -120,7 +133,7 @@ def test_envoy_accepts_configuration(with_envoy):
         # Envoy does not load dynamic resources in validation mode, so inline them.
         listener = resource(files["clients.yaml"], "Listener")
         secrets = [resource(files[name], "Secret") for name in ("certificate.yaml", "client-certificates.yaml")]
-        for name in ("limits.yaml", "global-limits.yaml"):
+        for name in ("limits.yaml", "global-limits.yaml", "publish-rate.yaml"):
             extension = resource(files[name], "TypedExtensionConfig")
             http_filter = named(extension["name"], connection_manager(listener)["http_filters"])
             assert extension["typed_config"]["@type"] in http_filter.pop("config_discovery")["type_urls"]

@@ -100,7 +100,7 @@ def test_secrets_are_documented(manifests):
 def test_images_are_pinned(manifests):
     for container in manifests.containers:
         assert re.search(r"(:(?!latest$)[\w.-]+|@sha256:\w+)$", container["image"])
-        assert container["name"] == "envoy" or container["image"] == manifests.broker["image"]
+        assert container["name"] in ("envoy", "serf") or container["image"] == manifests.broker["image"]
 
 
 def test_selectors_match_pods(manifests):

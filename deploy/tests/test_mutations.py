@@ -47,7 +47,7 @@ FILE_MUTATIONS = [
     (envoy.test_envoy_accepts_configuration, "limits.yaml", "max_tokens", "max_token"),
     (envoy.test_envoy_accepts_configuration, "limits.yaml", "local_ratelimit.v3.LocalRateLimit", "router.v3.Router"),
     (envoy.test_envoy_accepts_configuration, "front.yaml", "outlier_detection", "outlier_detektion"),
-    (envoy.test_rate_limits_match_api, "limits.yaml", "/Fetch}", "/Fecth}"),
+    (envoy.test_rate_limits_match_api, "limits.yaml", "value: read}", "value: reed}"),
     (envoy.test_rate_limits_match_api, "limits.yaml", "|Fetch)", ")"),
     (envoy.test_front_proxy_matches_sidecar, "front.yaml", "max_requests: 100000", "max_requests: 1000"),
 ]

@@ -206,6 +206,33 @@ def install(installation):
     require("hello" in page("forward"), "the message was not fetched through the forwarded port")
 
 
+def serf(installation):
+    """Installs a cluster with Serf sidecars, restarts it, and adds a node. Runs first, or after another installation."""
+    if installation.tool != "helm":
+        return
+
+    def await_agents(count):
+        def advertised(pod):
+            members = json.loads(shell(f"kubectl -n raftbroker exec {pod} -c serf -- serf members -status alive -format json"))["members"]
+            return sorted(member["tags"].get("id", "") for member in members)
+
+        await_nodes(count)
+        wait_until("every agent lists every node", lambda: all(advertised(pod) == sorted(pods()) for pod in pods()))
+
+    shell("kubectl delete namespace shop raftbroker --ignore-not-found")
+    page("namespace")
+    page("certificates")
+    page("serf secret")
+    installation.apply(PAGE["helm file"] + PAGE["serf setting"])
+    await_agents(3)
+    require("encrypted = true" in shell("kubectl -n raftbroker exec broker-0 -c serf -- serf info"), "gossip is not encrypted")
+    start_application()
+    restart(installation)
+    await_agents(3)
+    installation.scale(4)
+    await_agents(4)
+
+
 def restart(_):
     running = containers()
     page("restart")
@@ -532,13 +559,13 @@ def upgrade_and_rollback(installation):
 
 STEPS = [install, restart, drain, crash_loop, lost_volume, held_scale_down, grow_and_shrink, renewal, full_load, lost_machine]
 STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, recover_from_databases]
-STEPS += [upgrade_and_rollback]
+STEPS += [upgrade_and_rollback, serf]
 
 
 def main(tool, *names):
     by_name = {step.__name__: step for step in STEPS}
     if not set(names) <= set(by_name):
-        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow, production or upgrade_and_rollback")
+        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow, production, serf or upgrade_and_rollback")
     WORK.mkdir(exist_ok=True)
     shell(f"cp -r {ROOT}/deploy .")
     installation = Installation(tool)

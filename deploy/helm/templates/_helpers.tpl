@@ -60,6 +60,9 @@ node:
 # Includes 127.0.0.1, which kubectl exec, kubectl port-forward and Envoy use.
 listen: {grpc: "0.0.0.0:9091", raft: "0.0.0.0:9191", gossip: "0.0.0.0:9291", http: "0.0.0.0:9391"}
 membership:
+  {{- if .Values.serf.enabled }}
+  provider: serf
+  {{- end }}
   kubernetes: {enabled: true}
 security:
   certificates: /etc/raftbroker-tls

@@ -1,5 +1,11 @@
 {{- if .Values.envoy.enabled }}
 {{- $files := (.Files.Glob "envoy/*.yaml").AsConfig | fromYaml }}
+{{- range $unit, $value := .Values.envoy.publishRate }}
+{{- /* Helm would print a large number with an exponent. */}}
+{{- $text := kindIs "string" $value | ternary $value (int64 $value) | quote }}
+{{- $header := printf `(raftbroker-%s, value: )"\w+"` (kebabcase $unit) }}
+{{- $_ := set $files "publish-rate.yaml" (regexReplaceAll $header (get $files "publish-rate.yaml") (print "${1}" $text)) }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -7,7 +13,7 @@ metadata:
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 data:
-  {{- omit $files "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
+  {{- omit $files "limits.yaml" "global-limits.yaml" "publish-rate.yaml" | toYaml | nindent 2 }}
 ---
 # Changing these files does not restart pods. Kubernetes updates the files within a minute or two, and Envoy reloads
 # them.
@@ -18,5 +24,5 @@ metadata:
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 data:
-  {{- pick (mergeOverwrite $files .Values.envoy.files) "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
+  {{- pick (mergeOverwrite $files .Values.envoy.files) "limits.yaml" "global-limits.yaml" "publish-rate.yaml" | toYaml | nindent 2 }}
 {{- end }}

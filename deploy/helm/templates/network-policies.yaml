@@ -20,6 +20,10 @@ spec:
         - {port: grpc}
         - {port: raft}
         - {port: gossip}
+        {{- if .Values.serf.enabled }}
+        - {port: 7946}
+        - {port: 7946, protocol: UDP}
+        {{- end }}
     # The "helm test" pod and the backup pods.
     - from:
         - podSelector:

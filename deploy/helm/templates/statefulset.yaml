@@ -39,6 +39,9 @@ spec:
         # Restarts the pods when a new chart version changes these files.
         checksum/envoy: {{ (.Files.Glob "envoy/*.yaml").AsConfig | sha256sum }}
         {{- end }}
+        {{- if .Values.serf.enabled }}
+        raftbroker.org/serf.json: {{ .Files.Get "serf.json" | required "the chart lacks serf.json" | quote }}
+        {{- end }}
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
@@ -98,6 +101,32 @@ spec:
             requests: {cpu: 10m, memory: 16Mi}
             limits: {memory: 64Mi}
           {{- include "raftbroker.containerSecurity" . | nindent 10 }}
+        {{- if .Values.serf.enabled }}
+        - name: serf
+          restartPolicy: Always
+          image: {{ quote .Values.serf.image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [serf, agent]
+          args:
+            # Serf rejects a known name at a new address, which a replaced pod usually has.
+            - -node=$(POD_NAME)-$(POD_IP)
+            - -bind=[$(POD_IP)]:7946
+            - -config-file=/etc/serf/serf.json
+            # Without a key in this file, the agent does not start.
+            - -keyring-file=/etc/serf/keyring.json
+            {{- range until 3 }}
+            - -retry-join=broker-{{ . }}.broker-peers:7946
+            {{- end }}
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+          ports:
+            - {name: serf, containerPort: 7946}
+          resources: {{ toJson .Values.serf.resources }}
+          {{- include "raftbroker.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - {name: serf, mountPath: /etc/serf, readOnly: true}
+        {{- end }}
         {{- if .Values.envoy.enabled }}
         # Copies the protobuf descriptor set for JSON transcoding from the node's own image, so that both have the same
         # version.
@@ -232,6 +261,16 @@ spec:
               - {path: broker.yaml, fieldRef: {fieldPath: "metadata.annotations['raftbroker.org/broker.yaml']"}}
         - {name: files, secret: {secretName: broker-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {sizeLimit: 128Mi}}
+        {{- if .Values.serf.enabled }}
+        - name: serf
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: broker-serf, items: [{key: keyring.json, path: keyring.json}]}
+              - downwardAPI:
+                  items:
+                    - {path: serf.json, fieldRef: {fieldPath: "metadata.annotations['raftbroker.org/serf.json']"}}
+        {{- end }}
         {{- if .Values.envoy.enabled }}
         - name: envoy
           projected:

@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: c7309a8efec7c4feb62ed3a1a820cacd766b17c21e1aabe8777a76ebe115ac31
+        checksum/envoy: 08c5a7dd2a107111b53ddcabce2d962761116154b54c7845f0e98616b2d6d201
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
