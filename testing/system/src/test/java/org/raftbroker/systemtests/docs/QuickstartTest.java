@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
+import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.FixedPorts;
 import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Repository;
@@ -29,6 +30,8 @@ import org.raftbroker.systemtests.support.Shell;
 @ResourceLock(FixedPorts.LOCK)
 class QuickstartTest {
   private static final Path DATA = Repository.ROOT.resolve("data");
+
+  private static final String THROTTLED = "broker_messages_throttled_total\\{.*} => [1-9]";
 
   private boolean ownsData;
 
@@ -96,8 +99,13 @@ class QuickstartTest {
   }
 
   @Test
-  void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
-    assertThat(Shell.run("./quickstart --storage shared --detach"))
+  void fullSystemShowsEveryComponentAndStopsWithTheNodes() throws Exception {
+    requireFullSystem();
+    assertThat(Shell.run("./quickstart --full --detach"))
+        .contains("8443 fetch quickstart.demo 1\nhello", "8441 incidx quickstart.counter\n1")
+        .containsPattern("1000\nThat took (9|\\d\\d) s")
+        .containsPattern("n3 +127.0.0.1:7943 +alive .*id=n3")
+        .containsPattern(THROTTLED)
         .contains("SELECT id, published_at, blobAsText(body)")
         .containsPattern("id +\\| 1\npublished_at +\\| 2.+\nbody +\\| hello\n")
         .containsPattern("name +\\| quickstart.demo\nlast_id +\\| 1\n");
@@ -108,6 +116,12 @@ class QuickstartTest {
 
     assertThat(processesIn("cassandra")).isNotEmpty();
     assertThat(processesIn("postgres")).isNotEmpty();
+    assertThat(DATA.resolve("services/envoy1/publish-rate.yaml")).content().contains("10000");
+
+    Shell.run("bash -c 'kill -KILL $(cat data/services/envoy2/pid); ! ./quickstart --status'");
+    Shell.run("./quickstart");
+    assertThat(Shell.run("./quickstart --status")).doesNotContain("stopped");
+    assertThat(processesIn("services")).hasSize(7);
     Shell.run("./quickstart --stop");
     assertThat(processesIn("")).isEmpty();
   }
@@ -142,6 +156,20 @@ class QuickstartTest {
       await().atMost(Duration.ofMinutes(4)).until(() -> !first.isRunning());
     }
     assertThat(processesIn("")).isEmpty();
+  }
+
+  @Test
+  void fullSystemWorksWithSecurityAndAPortOffset() throws Exception {
+    requireFullSystem();
+
+    assertThat(Shell.run("./quickstart --full --secure --port-offset 1000 --detach"))
+        .contains("9443 fetch quickstart.demo 1\nhello")
+        .containsPattern(THROTTLED);
+  }
+
+  private static void requireFullSystem() {
+    var unused = Envoy.programOrSkip();
+    Program.requireOrSkip("testing/install-tools", "serf", "prometheus", "promtool");
   }
 
   private static void runUntilCtrlC() throws Exception {
