@@ -170,6 +170,20 @@ final class PolicyTest {
     assertThat(share(derived, "key:root", "t.shop.a")).isEmpty();
   }
 
+  @Test
+  void grantsToDifferentPrincipalsOnTheSameSubjectsStaySeparate() throws IOException {
+    Policy policy =
+        after(KEY, "grant {principal: 'cert:a' actions: ADMINISTER subjects: 'orders.>'}", GRANT);
+
+    assertThat(policy.allows(SHOP, Action.ADMINISTER, ORDER)).isFalse();
+  }
+
+  @Test
+  void keysShareNeitherANameNorAHash() {
+    assertThatThrownBy(() -> after(KEY, KEY.replace('x', 'y'))).hasMessageContaining("exists");
+    assertThatThrownBy(() -> after(KEY, KEY.replace("shop", "b"))).hasMessageContaining("hash");
+  }
+
   private static Stream<String> share(Policy policy, String name, String pattern) {
     Principal who = new Principal(List.of(name), Long.MAX_VALUE, ByteString.EMPTY, false);
     return policy.shareOf(who, List.of(SubjectPattern.of(pattern))).patterns().stream()

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
@@ -202,6 +203,13 @@ final class TokensTest {
 
     assertThatThrownBy(tokens.principal(signed("k", claims()), ADDRESS)::join)
         .returns(Reason.ACCESS_UNAVAILABLE, BrokerException::reasonOf);
+  }
+
+  @Test
+  void principalExpiresWithItsTokenAndEscapesColonsInClaimNames() throws Exception {
+    assertThat(tokens.principal(signed("k", claims().claim("a:b", "c")), ADDRESS).get())
+        .isEqualTo(
+            Principal.named(List.of("sso:alice", "sso.a%3Ab:c"), NOW.toEpochMilli() + 600_000));
   }
 
   private void assertInvalid(String token, String why) {

@@ -1,5 +1,7 @@
 package org.raftbroker.server.grpc;
 
+import static org.awaitility.Awaitility.await;
+
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
@@ -86,6 +88,7 @@ public final class TestNode implements AutoCloseable {
   public final PeerConnections peers;
   public final PeerService peerService;
   public final GrpcServer server;
+  final MapEditor editor;
   private final TestShard unused;
   private final int port;
   private final ManagedChannel channel;
@@ -97,17 +100,28 @@ public final class TestNode implements AutoCloseable {
   }
 
   public static TestNode alone(Path directory, LimitsConfig limits) {
-    return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT);
+    return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT, false);
+  }
+
+  /** Starts a node that requires API keys. It has one shard, which also serves group requests. */
+  static TestNode secured(Path directory) {
+    return new TestNode(
+        directory, "n1", List.of(member("n1")), LimitsConfig.DEFAULT, PeerConfig.DEFAULT, true);
   }
 
   /** Starts one member of a multi-node cluster. */
   public static TestNode of(Path directory, String id, List<Member> members, PeerConfig config) {
-    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config);
+    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config, false);
   }
 
   private TestNode(
-      Path directory, String id, List<Member> members, LimitsConfig limits, PeerConfig peerConfig) {
-    for (int number = 0; number < SHARDS; number++) {
+      Path directory,
+      String id,
+      List<Member> members,
+      LimitsConfig limits,
+      PeerConfig peerConfig,
+      boolean isSecured) {
+    for (int number = 0; number < (isSecured ? 1 : SHARDS); number++) {
       replicas.add(
           new TestShard(directory.resolve(id + "-" + number), number, InstantSource.system()));
     }
@@ -129,10 +143,10 @@ public final class TestNode implements AutoCloseable {
     replicas.forEach(replica -> replica.deliverTo(delivery));
     delivery.start();
     unused = new TestShard(directory.resolve(id + "-unused"));
-    // Group and pattern requests are only validated; serving them needs replicated shards.
+    // With several shards, group and pattern requests are only validated, not served.
     var scheduler = new SystemScheduler(loops.next());
-    var dispatchers =
-        new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20, 24 << 20);
+    var served = isSecured ? replicas.get(0).shards : unused.shards;
+    var dispatchers = new Dispatchers(served, InstantSource.system(), scheduler, 1 << 20, 24 << 20);
     var matches = new PatternReader(unused.shards, scheduler);
     var leaders = new LeaderRouter(id, shards, dispatchers, peers, scheduler);
     var groups = new GroupService(leaders, InstantSource.system());
@@ -154,9 +168,14 @@ public final class TestNode implements AutoCloseable {
             dispatchers,
             matches,
             loops);
-    var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
-    var editor = new MapEditor(map, shards.get(CurrentMap.SHARD)::submit);
+    var map = new CurrentMap(ClusterMap.of(1, replicas.size(), List.of()));
+    this.editor = new MapEditor(map, shards.get(CurrentMap.SHARD)::submit);
     var policy = new CurrentPolicy(editor);
+    if (isSecured) {
+      editor.change(same -> same).join();
+      policy.confirm();
+      await().until(policy::isConfirmed);
+    }
     var quotas = new Quotas(() -> tenants, scheduler);
     InstantSource clock = InstantSource.system();
     this.server =
@@ -201,7 +220,7 @@ public final class TestNode implements AutoCloseable {
                 new ClusterService.RecoveryCalls(
                     DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
             credentials,
-            new Access(false, policy, new Tokens(List.of(), clock), clock),
+            new Access(isSecured, policy, new Tokens(List.of(), clock), clock),
             requests);
     try {
       server.start();
