@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
@@ -624,6 +625,43 @@ final class CursorDeliveryTest {
 
     client.awaitReceived(1);
     assertThat(delivery.subscriptions()).isEqualTo(1);
+  }
+
+  @Test
+  void doesNotStartAtPurgedMessagesThatAreStillCached() {
+    ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
+    publish(ORDERS, 3);
+    replica.shard.purge(ORDERS, 2).join();
+
+    for (Start start : List.of(new Start.FromId(2), new Start.Earliest())) {
+      ReceivingClient client = ReceivingClient.fast(loop).subscribe(delivery, ORDERS, start);
+      client.awaitReceived(1);
+      assertThat(client.ids()).containsExactly(3);
+    }
+  }
+
+  @Test
+  void laggingReplicaDoesNotDecideWhichMessagesAreNew() {
+    replica.isLagging = true;
+
+    var started = delivery.subscribe(ORDERS, new Start.New(), false, ReceivingClient.fast(loop));
+
+    assertThat(reasonOf(started)).isEqualTo(Reason.REPLICA_UNAVAILABLE);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, true, 0", "3, true, 1", "3, false, 0"})
+  void reportsARollbackOnceToAClientThatResumesAfterALostId(
+      int fromId, boolean progress, int notices) {
+    publish(ORDERS, 1);
+    nowMillis.addAndGet(60_000);
+    replica.recover();
+    publish(ORDERS, 1);
+
+    var client = ReceivingClient.fast(loop);
+    client.subscribe(delivery, ORDERS, new Start.FromId(fromId), progress).awaitReceived(1);
+
+    assertThat(client.broadcasts()).hasSize(notices);
   }
 
   private final class Publishing extends Thread {

@@ -35,6 +35,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -1015,6 +1017,87 @@ final class DispatcherTest {
 
     assertThat(names(second, worker.next())).containsExactly("a#2", "a#1");
     assertThat(worker.settle(second, ACK)).isEqualTo(SettleStatus.LEASE_LOST);
+  }
+
+  @Test
+  void acceptsAnEarlierLeadersLeaseOnlyForTheCurrentAttemptOfAFreeSubject() {
+    create(settings().setSubjects(0, "a").setPaused(true));
+    leader.publish(Stream.of("a", "a", "b"));
+    TestWorker worker = new TestWorker(9);
+    Lease valid = inherited(LeaseKind.SESSION, 1, 1);
+
+    assertLost(worker, valid.toBuilder().setSubject("b").build(), ACK);
+    assertLost(worker, inherited(LeaseKind.SESSION, 1, 2), EXTEND);
+    assertLost(worker, inherited(LeaseKind.SESSION, 3, 1), EXTEND);
+    assertThat(worker.settle(valid, EXTEND)).isEqualTo(SettleStatus.SETTLED);
+    assertLost(worker, inherited(LeaseKind.SESSION, 2, 1), EXTEND);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void acceptsALateAckOnlyForAnAttemptPulledFromAnUnorderedGroup(boolean isUnordered) {
+    create(settings().setUnordered(isUnordered).setPaused(true));
+    publishAndFail(new Subject("a"), 1, 0);
+    TestWorker worker = new TestWorker(1);
+
+    assertLost(worker, inherited(LeaseKind.DURABLE, 1, 1), ACK);
+    assertLost(worker, inherited(LeaseKind.PULLED, 1, 2), ACK);
+    assertLost(worker, inherited(LeaseKind.PULLED, 1, 1), RETRY);
+    assertThat(worker.settle(inherited(LeaseKind.PULLED, 1, 1), ACK))
+        .isEqualTo(isUnordered ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
+  }
+
+  @Test
+  void workerCannotAdoptAnotherWorkersLeaseOrReviveAReleasedLease() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker holder = new TestWorker(1);
+    Lease lease = holder.next();
+    update(settings().setPaused(true));
+
+    TestWorker other = new TestWorker(holder.worker.toBuilder().setSession(99).addHeld(lease));
+    holder.settle(lease, RELEASE);
+
+    assertLost(other, lease, EXTEND);
+    assertThat(other.lost).containsExactly(lease.getToken());
+  }
+
+  @Test
+  void newLeaderTrustsNeitherUnknownSessionsNorOutdatedStreams() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker holder = new TestWorker(1);
+    Lease lease = holder.next();
+
+    elect();
+
+    assertLost(new TestWorker(1), lease, EXTEND);
+    new TestWorker(holder.worker.toBuilder()).awaitIdle(Idle.NEW_LEADER);
+  }
+
+  @Test
+  void deliversNothingUntilTheSessionOrTheDurableLeaseIsCommitted() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    Runnable commit = leader.delayCommits();
+    TestWorker unregistered = new TestWorker(1);
+    TestWorker durable = receiver();
+
+    durable.awaitIdle(Idle.SUBJECTS_BUSY);
+    assertThat(unregistered.runs).isEmpty();
+
+    commit.run();
+    assertThat(names(durable.next())).containsExactly("a#1");
+  }
+
+  /** Returns a lease on subject "a" whose token this leader has not issued. */
+  private static Lease inherited(LeaseKind kind, long id, int attempt) {
+    long token = (id << LeaseKind.BITS) | kind.tag;
+    return Lease.newBuilder().setSubject("a").setId(id).setAttempt(attempt).setToken(token).build();
+  }
+
+  private static void assertLost(TestWorker worker, Lease lease, Settlement.Action action) {
+    assertThat(worker.settle(lease, action)).isEqualTo(SettleStatus.LEASE_LOST);
   }
 
   private static NewMessage message(String subject, int expirationSeconds, long delayMillis) {

@@ -10,20 +10,26 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.peer.MatchRequest;
@@ -136,10 +142,38 @@ final class PatternSubscriptionTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void deliversEachLiveMessageOnceDespiteBackpressureAndResumption(
+      boolean scans, @TempDir Path directory) throws IOException {
+    try (TestShard leader = new TestShard(directory)) {
+      leader.publish(Stream.of("a", "a", "a"));
+      var expiring = new NewMessage(new Subject("a"), ByteString.EMPTY, 1, Map.of(), null);
+      leader.shard.publish(List.of(expiring)).join();
+      leader.moveClock(Duration.ofSeconds(2));
+      leader.publish(Stream.of("a", "orders.new"));
+      var start = PatternPosition.newBuilder();
+      start.addShardsBuilder().setUntilMillis(scans ? leader.shard.reader().lastTimeMillis() : 0);
+
+      var all = receive(leader, start.build().toByteString(), frame -> frame.getId() > 0);
+      var resumed = receive(leader, all.get(1).getPosition(), frame -> frame.getId() > 0);
+
+      assertThat(all).map(MessageResponse::getId).containsExactly(1L, 2L, 3L, 5L, 1L);
+      assertThat(resumed).map(MessageResponse::getId).containsExactly(3L, 5L, 1L);
+    }
+  }
+
   /** Resumes from a position, and returns the rollback notices sent before orders.new. */
   private static List<MessageResponse> notices(TestShard leader, ByteString position)
       throws IOException {
-    Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
+    return receive(leader, position, frame -> frame.getProgress().hasRollback());
+  }
+
+  /** Returns the wanted frames up to "orders.new". The client has no room for ID 2 at first. */
+  private static List<MessageResponse> receive(
+      TestShard leader, ByteString position, Predicate<MessageResponse> isWanted)
+      throws IOException {
+    Client client = new Client(leader.timer, new CopyOnWriteArrayList<>(), new AtomicLong(2));
     try (PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       PatternSubscription subscription =
           new PatternDelivery(
@@ -161,7 +195,7 @@ final class PatternSubscriptionTest {
     for (String frame : client.frames) {
       frames.add(MessageResponse.parseFrom(frame.getBytes(StandardCharsets.ISO_8859_1)));
     }
-    return frames.stream().filter(frame -> frame.getProgress().hasRollback()).toList();
+    return frames.stream().filter(isWanted).toList();
   }
 
   private record NoPeers() implements PatternDelivery.RemoteReplicas {
@@ -176,7 +210,12 @@ final class PatternSubscriptionTest {
     }
   }
 
-  private record Client(Executor executor, List<String> frames) implements Outbound {
+  private record Client(Executor executor, List<String> frames, AtomicLong idWithoutRoom)
+      implements Outbound {
+    Client(Executor executor, List<String> frames) {
+      this(executor, frames, new AtomicLong());
+    }
+
     @Override
     public String client() {
       return "test";
@@ -189,7 +228,7 @@ final class PatternSubscriptionTest {
 
     @Override
     public boolean hasRoomFor(StoredMessage message) {
-      return true;
+      return !idWithoutRoom.compareAndSet(message.id(), 0);
     }
 
     @Override
