@@ -1,6 +1,7 @@
 package org.raftbroker.cluster.bootstrap;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,8 @@ import org.raftbroker.cluster.bootstrap.Bootstrap.Begin;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Decision;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Join;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Wait;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
 class BootstrapTest {
@@ -148,6 +151,24 @@ class BootstrapTest {
                 responses(response("n2", "d2", SHARDS, true, disks)),
                 found(Set.of("n4"), Set.of(), false)))
         .isEqualTo(begin(disks));
+  }
+
+  @Test
+  void initialMembersMustAgreeOnTheBackupAndTheReplicationFactor() {
+    BootstrapResponse peer = empty("n2", "d2");
+
+    assertThat(List.of(peer.toBuilder().setRestorePoint("older"), peer.toBuilder().setReplicas(5)))
+        .allMatch(other -> decide(responses(other.build())) instanceof Wait);
+  }
+
+  @Test
+  void registrationRejectsAForeignDiskAndDoesNotUndoADrain() {
+    var self = new ClusterMember("n1", "", "", "", "d1", ClusterMember.State.ACTIVE);
+    var map = ClusterMap.of(1, 1, List.of(self.withState(ClusterMember.State.DRAINING)));
+
+    assertThat(Bootstrap.register(map, self, "a")).isEqualTo(map.withId("a"));
+    assertThatThrownBy(() -> Bootstrap.register(map.withId("a"), self, "b"))
+        .hasMessageContaining("this disk belongs to cluster b");
   }
 
   private static Bootstrap.Discovery found(

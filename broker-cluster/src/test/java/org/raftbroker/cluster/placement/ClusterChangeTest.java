@@ -97,6 +97,22 @@ class ClusterChangeTest {
         .doesNotThrowAnyException();
   }
 
+  @Test
+  void movesAReplicaOnlyToAnActiveMemberWithoutOne() {
+    ClusterMap map = ClusterChange.drain(cluster(4, 1, 0), "n4").withPaused(true);
+
+    assertThatThrownBy(() -> ClusterChange.move(map, 0, "n1", "n2")).hasMessageContaining("are on");
+    assertThatThrownBy(() -> ClusterChange.move(map, 0, "n1", "n4")).hasMessageContaining("DRAIN");
+  }
+
+  @Test
+  void currentVotersFillAPlacementThatIsBelowTheReplicationFactor() {
+    ClusterMap map = cluster(4, 1, 0).withPlacement(0, List.of("n1", "n2"));
+
+    assertThat(map.safePlacement(0, List.of("removed", "n2", "n3", "n4")))
+        .containsExactly("n1", "n2", "n3");
+  }
+
   private static ClusterMap cluster(int members, int shards, long memoryMib) {
     ClusterMap map =
         ClusterMap.of(

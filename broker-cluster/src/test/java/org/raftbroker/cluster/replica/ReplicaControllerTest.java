@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.replica.ReplicaAction.Local;
@@ -46,6 +49,59 @@ final class ReplicaControllerTest {
     assertThat(decideAfterFailure(List.of("n1", "n2", "n3")))
         .containsOnly(Local.WAIT, Local.RESTART);
     assertThat(decideAfterFailure(List.of("n2", "n3", "n4"))).contains(Local.DELETE);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "VOTER, n2 n3, n2 n3, 9, DELETE",
+    "VOTER, n2 n3, n2 n3, 8, WAIT", // the membership is older than the replica
+    "VOTER, n2 n3, n1 n2 n3, 9, WAIT",
+    "VOTER, n1 n2 n3, n2 n3, 9, WAIT",
+    "QUARANTINED, n1 n2 n3, n1 n2, 9, WAIT",
+    "QUARANTINED, n1 n2 n3, n1 n2 n3, 9, RetainVoters",
+    "QUARANTINED, n1 n2 n3, n2 n3, 9, DEMOTE",
+    "DEMOTED, n1 n2 n3, n1 n2 n3, 9, START_OVER",
+    "DEMOTED, n1 n2 n3, n2 n3, 9, DISCARD_FILES",
+    "LEARNER, n1 n2 n3, n2 n3, 9, Join",
+    "LEARNER, n2 n3, n1 n2 n3, 12, CatchUp[index=12]",
+    "LEARNER, n2 n3, n2 n3, 9, DELETE"
+  })
+  void followerGivesUpItsDataOnlyAfterLeavingTheVoters(
+      ReplicaState state, String placement, String voters, long committedIndex, String action) {
+    var group = new RaftMembership("n2", List.of(voters.split(" ")), false, committedIndex);
+
+    assertThat(react(running(state, false, 0), placement, null)).isEqualTo(Local.WAIT);
+    assertThat(react(running(state, false, 0), placement, group)).asString().startsWith(action);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "VOTER, 999, n1, n1 n2 n3, RetainVoters",
+    "VOTER, 1000, n1, n1 n2 n3, WAIT",
+    "VOTER, 0, n3, n1 n2 n3, WAIT",
+    "VOTER, 0, n1, n1 n3, WAIT",
+    "QUARANTINED, 0, n1, n1 n2 n3, STEP_DOWN"
+  })
+  void onlyAnIntactConfirmedLeaderWithCaughtUpVotersDropsAVoter(
+      ReplicaState state, long lag, String leader, String voters, String action) {
+    var group = new RaftMembership(leader, List.of(voters.split(" ")), false, 9);
+
+    assertThat(react(running(state, true, lag), "n1 n2", group)).asString().startsWith(action);
+  }
+
+  /** Returns a replica that has applied entry 9. */
+  private ObservedReplica running(ReplicaState state, boolean leads, long lagOfN2) {
+    List<String> voters = List.of("n1", "n2", "n3");
+    var health = new ShardHealth("n1", HEALTHY, 0, followers, voters.size());
+    return new ObservedReplica(
+        state, true, true, true, false, leads, 0, 9, 0, voters, Map.of("n2", lagOfN2), health);
+  }
+
+  private ReplicaAction react(
+      ObservedReplica replica, String placement, @Nullable RaftMembership group) {
+    return controller.decide(
+        new ReplicaController.Observation(
+            replica, List.of(placement.split(" ")), group, OptionalLong.empty()));
   }
 
   private Stream<ReplicaAction> decideAfterFailure(List<String> voters) {
