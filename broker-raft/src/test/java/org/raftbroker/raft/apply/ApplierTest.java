@@ -524,6 +524,7 @@ final class ApplierTest {
 
     for (int time : List.of(1, 5)) { // a new leader repeats the import
       apply(time, adopt(new AdoptedSubject(known, runs.subList(0, 1), false)));
+      assertThat(store.view().subject(ORDERS)).returns(0L, s -> s.head().reservedFrom());
       apply(time + 1, adopt(new AdoptedSubject(known, runs.subList(1, 2), true)));
       apply(time + 2, adopt(new AdoptedSubject(known, runs.subList(2, 3), true)));
     }

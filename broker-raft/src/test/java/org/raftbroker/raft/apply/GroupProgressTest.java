@@ -9,6 +9,7 @@ import static org.raftbroker.raft.TestStore.publish;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -364,6 +365,23 @@ final class GroupProgressTest {
     store.advance(Step.resume(ORDERS, 4_097, 2));
     assertBacklogAndRemoved(1, 4_097);
     assertThat(failedIds()).isEmpty();
+  }
+
+  @Test
+  void groupScansTakeTurns() {
+    store.apply(
+        IntStream.range(0, 3 * PendingWork.SEARCHED_SUBJECTS)
+            .mapToObj(i -> Command.reserveIds(new Subject("a" + i), 1))
+            .toArray(Command[]::new));
+    var all = LogGroupSettings.newBuilder().addSubjects(">").build();
+    for (int id = 1; id <= 3; id++) {
+      var group = new Group("g" + id, all, id, id, 1, 1, 0, Progress.NONE);
+      store.apply(new Command.ReplaceGroup(group.name(), 0, group));
+    }
+
+    IntStream.range(0, 3).forEach(turn -> store.apply(Command.expire(1)));
+
+    assertThat(store.view().searchingGroups()).as("no group had every turn").hasSize(3);
   }
 
   private void createOrdered() {

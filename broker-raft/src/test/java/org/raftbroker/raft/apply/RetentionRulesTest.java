@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -235,6 +238,49 @@ final class RetentionRulesTest {
     store.apply(Command.updateSubject(ORDERS, new SettingsChange(null, null, 1L, null, null)));
 
     assertThat(store.state(ORDERS).firstId()).isOne();
+  }
+
+  @Test
+  void forgottenSubjectLosesTheTimersThatExceededAPurgesBudget() {
+    var settings = LogGroupSettings.newBuilder().addSubjects(">").setUnordered(true).build();
+    for (int id = 1; id <= 70; id++) {
+      var group = new Group("g" + id, settings, id, id, 1, 1, 0, Progress.NONE);
+      store.apply(new Command.ReplaceGroup(group.name(), 0, group));
+    }
+    store.apply(policy(FORGETS), publish(OTHER, 999), delayed(OTHER, 60_000));
+    store.apply(publish(ORDERS, 999), delayed(ORDERS, 60_000));
+    store.apply(Command.purgeSubject(OTHER, 1_000), Command.purgeSubject(ORDERS, 1_000));
+    assertThat(store.reader().groups("", 99)).anyMatch(group -> group.progress().backlog() > 0);
+    store.apply(Command.expire(9));
+    store.nowMillis += 1_000;
+
+    store.apply(SWEEP);
+
+    assertThat(store.view().subject(ORDERS)).isNull();
+    for (Group group : store.reader().groups("", 99)) {
+      assertThat(store.reader().timer(group, ORDERS, 1_000)).isNull();
+      assertThat(store.reader().pending(group, ORDERS)).isNull();
+      assertThat(group.progress())
+          .returns(0L, Progress::backlog)
+          .returns(2_000L, Progress::removed);
+    }
+  }
+
+  @Test
+  void forgottenSubjectLeavesTheAgingIndexBelowLevel3(@TempDir Path directory) {
+    try (var shard = new TestStore(directory, FeatureLevel.SPLITS)) {
+      shard.apply(expiring(ORDERS, 1));
+      shard.nowMillis++;
+      var both = new RetentionPolicy(SubjectPattern.ALL, ONE_MINUTE.limits(), false, 1);
+      shard.apply(expiring(ORDERS, 1), policy(both));
+      shard.apply(SWEEP);
+      assertThat(shard.view().agingId(ORDERS)).isEqualTo(2);
+      shard.nowMillis += 2_000;
+
+      shard.apply(Command.expire(9));
+
+      assertThat(shard.apply(SWEEP).changes().kept().aging()).containsEntry(ORDERS, 0L);
+    }
   }
 
   private static Command policy(RetentionPolicy policy) {

@@ -222,6 +222,32 @@ final class TierRulesTest {
     assertThat(store.view().archive().backlogIds()).isEqualTo(2);
   }
 
+  @Test
+  void idsSkippedByALegacyRestoreAreArchivedBelowLevel3(@TempDir Path directory) {
+    try (var legacy = new TestStore(directory, FeatureLevel.SPLITS)) {
+      legacy.enableArchive();
+      legacy.apply(publish(ORDERS, 1), Command.skipIds());
+
+      assertThat(legacy.apply(publish(ORDERS, 1)).changes().backlog())
+          .anyMatch(BacklogRange::isReserved);
+    }
+  }
+
+  @Test
+  void removalThatWasPendingBeforeLevel3MovesToTheArchiveIndex(@TempDir Path directory) {
+    try (var legacy = new TestStore(directory, FeatureLevel.SPLITS)) {
+      legacy.enableArchive();
+      legacy.apply(publish(ORDERS, 2), Command.purgeSubject(ORDERS, 1));
+
+      legacy.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+
+      legacy.apply(Command.expire(9));
+
+      assertThat(legacy.reader().hasRemovable(legacy.nowMillis)).isFalse();
+      assertThat(legacy.reader().archiveRemovalsDue(null, Long.MAX_VALUE, 9)).hasSize(1);
+    }
+  }
+
   private List<KnownSubject> archiveRemovalsDue() {
     return store.reader().archiveRemovalsDue(null, Long.MAX_VALUE, 9);
   }
