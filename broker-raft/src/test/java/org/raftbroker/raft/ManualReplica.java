@@ -33,6 +33,9 @@ final class ManualReplica
   /** New entries are applied when this future completes. */
   CompletableFuture<Boolean> quorum = completedFuture(true);
 
+  /** Completes when the replica has applied the commit index. */
+  CompletableFuture<Void> caughtUp = completedFuture(null);
+
   private final TestStore store;
 
   ManualReplica(int number, TestStore store, Scheduler timer, @Nullable SharedArchive archive) {
@@ -79,7 +82,7 @@ final class ManualReplica
 
   @Override
   public CompletableFuture<Void> applied(long index) {
-    return completedFuture(null);
+    return caughtUp;
   }
 
   @Override

@@ -40,8 +40,8 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 public final class TestStore implements AutoCloseable {
   public long nowMillis = 1_800_000_000_000L;
 
-  private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-  private final RocksShardStore store;
+  final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+  final RocksShardStore store;
 
   public TestStore(Path directory) {
     this(directory, FeatureLevel.supported());

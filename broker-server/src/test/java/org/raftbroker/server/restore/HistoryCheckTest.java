@@ -1,6 +1,7 @@
 package org.raftbroker.server.restore;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.raftbroker.server.restore.TieredNode.ARCHIVE_ID;
@@ -194,6 +195,28 @@ final class HistoryCheckTest implements Waiter {
 
     assertOpen();
     assertThat(catalog.snapshots()).isEmpty();
+  }
+
+  @Test
+  void doesNotArchiveWhileTheSnapshotsOfALostHistoryRemain() throws Exception {
+    recover(new Recovery(1_000, 1_001, 9_000, 1, Map.of(), false, false));
+    catalog.failsToDiscard = true;
+
+    check.step();
+
+    assertThatThrownBy(() -> check.mayWrite(0)).hasMessage("cannot discard");
+  }
+
+  @Test
+  void fencesThisNodeEvenIfTheMapUpdateFails() throws Exception {
+    advanceArchiveBeyondTheLog();
+    var map =
+        new HistoryCheck.MapAccess(() -> knownMap, change -> failedFuture(new TimeoutException()));
+    var isolated = new HistoryCheck(replica.shards, new DatabaseTier(catalog, archive), map, this);
+
+    isolated.step();
+
+    assertThat(replica.shard.admission().fenceError()).hasMessageContaining("rolled back");
   }
 
   @Override

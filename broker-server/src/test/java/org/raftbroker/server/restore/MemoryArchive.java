@@ -27,6 +27,11 @@ import org.raftbroker.storage.MessageRange;
 final class MemoryArchive implements Archive {
   final String owner;
   boolean isDown;
+  @Nullable String shortfall;
+
+  /** The number of outages. Each outage voids the earlier receipts. */
+  long outages;
+
   final List<StoredMessage> overwritten = new ArrayList<>();
   private final LongSupplier clockMillis;
   private final Map<Subject, NavigableMap<Long, StoredMessage>> rows = new HashMap<>();
@@ -61,7 +66,7 @@ final class MemoryArchive implements Archive {
         overwritten.add(before);
       }
     }
-    return completedFuture(new Receipt(nowMillis, 0));
+    return completedFuture(new Receipt(nowMillis, outages));
   }
 
   @Override
@@ -72,6 +77,9 @@ final class MemoryArchive implements Archive {
 
   @Override
   public Durability durability(Receipt receipt) {
+    if (receipt.outages() != outages) {
+      return Durability.LOST;
+    }
     return clockMillis.getAsLong() - receipt.nanos() < 20_000
         ? Durability.PENDING
         : Durability.DURABLE;
@@ -79,7 +87,7 @@ final class MemoryArchive implements Archive {
 
   @Override
   public @Nullable String replicationShortfall() {
-    return null;
+    return shortfall;
   }
 
   @Override

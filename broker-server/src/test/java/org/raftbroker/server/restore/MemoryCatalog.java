@@ -31,6 +31,7 @@ import org.raftbroker.storage.RecoveryTables;
 /** A model of PostgreSQL that can be copied, for a cluster without splits or forgotten subjects. */
 final class MemoryCatalog implements Catalog, RecoveryTables {
   boolean isDown;
+  boolean failsToDiscard;
   private final String owner;
   private final Map<Integer, LogPosition> shards = new TreeMap<>();
   private final NavigableMap<String, Row> subjects = new TreeMap<>();
@@ -207,6 +208,9 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
 
   @Override
   public void discardSnapshots(HashRange range, Recovery recovery) {
+    if (failsToDiscard) {
+      throw new ArchiveException("cannot discard");
+    }
     snapshots
         .values()
         .removeIf(

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.TestShard;
 
 final class MetadataSnapshotsTest {
   private Instant now = Instant.parse("2030-01-01T00:00:00Z");
@@ -35,6 +36,12 @@ final class MetadataSnapshotsTest {
 
       assertThat(tables.snapshots())
           .isNotEmpty()
+          .allMatch(saved -> saved.takenAtMillis() == takenMillis);
+
+      node.shards.forEach(TestShard::elect);
+      step(node, 5_000);
+      assertThat(tables.snapshots())
+          .as("an election discards the next pending snapshot")
           .allMatch(saved -> saved.takenAtMillis() == takenMillis);
     }
   }

@@ -371,6 +371,25 @@ final class RepositoryTest {
     assertThatThrownBy(() -> Repository.at("gs://bucket")).hasMessageContaining("s3://BUCKET");
   }
 
+  @Test
+  void pruningKeepsABackupThatEndsAtTheEarliestRestorePoint() throws IOException {
+    finished(10, 12, "a");
+    finished(20, 20, "b");
+
+    assertThat(repository.prune(at(12))).isEmpty();
+    assertThat(repository.point(at(12))).isEqualTo(new RestorePoint(at(10), at(12)));
+  }
+
+  @Test
+  void pruningKeepsTheLogOfAFinishedBackupThatIsStillMarkedUnfinished() throws IOException {
+    finished(10, 12, "a");
+    unfinished(10, 12, "a");
+    finished(20, 20, "b");
+
+    assertThat(repository.prune(at(11))).isEmpty();
+    assertThat(repository.backup(at(10)).log()).hasSize(3);
+  }
+
   private void finished(int second, int until, String... tags) throws IOException {
     repository.finish(at(second), unfinished(second, until, tags));
   }
