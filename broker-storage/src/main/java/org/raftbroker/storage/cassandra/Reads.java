@@ -26,8 +26,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return requests
-        .read(
-            READ, Buckets.INLINE_BYTES, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
         .thenCompose(
             rows -> {
               Row row = rows.one();
@@ -123,8 +122,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   private CompletableFuture<StoredMessage> readAgain(Subject subject, long id) {
     return requests
-        .read(
-            READ, Buckets.INLINE_BYTES, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
         .thenCompose(
             rows -> {
               Row row = rows.one();

@@ -94,7 +94,10 @@ final class Requests {
     return send(what, System.nanoTime(), connected -> connected.bind(statement, values));
   }
 
-  /** Sends a statement once there is memory for a response of the given size. */
+  /**
+   * Sends a statement once there is memory for a response of the given size. A single inline row
+   * needs none, because the in-flight limit bounds such responses.
+   */
   CompletableFuture<AsyncResultSet> read(String what, long bytes, Cql statement, Object... values) {
     long sinceNanos = System.nanoTime();
     FairLimiter.Permit memory = responseBytes.permit("", bytes);
