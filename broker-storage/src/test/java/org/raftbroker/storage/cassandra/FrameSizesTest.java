@@ -19,8 +19,19 @@ final class FrameSizesTest {
 
   @Test
   void laterReadsUseTheObservedSize() {
-    sizes.read(ORDERS, 1024);
+    sizes.read(ORDERS, 4096);
 
-    assertThat(sizes.rows(ORDERS, WANTED_BYTES)).isEqualTo(512);
+    assertThat(sizes.rows(ORDERS, WANTED_BYTES)).isEqualTo(128);
+  }
+
+  /** Regression test: large messages after small messages made a response of 64 MiB. */
+  @Test
+  void smallMessagesLimitHowFarAResponseCanExceedItsReservation() {
+    sizes.read(ORDERS, 1);
+
+    int rows = sizes.rows(ORDERS, WANTED_BYTES);
+
+    assertThat(rows * Buckets.INLINE_BYTES).isEqualTo(16 << 20);
+    assertThat(sizes.responseBytes(ORDERS, rows)).isEqualTo(2 << 20);
   }
 }
