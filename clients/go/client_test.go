@@ -38,7 +38,7 @@ func TestFlushReportsUnreadFailuresOnce(t *testing.T) {
 	}
 }
 
-// rejectingNode ends its first stream with an error, and accepts all messages of later streams.
+// rejectingNode ends its streams with an error. If it responds first, it accepts all messages of later streams.
 type rejectingNode struct {
 	contract.UnimplementedBrokerServer
 	code          codes.Code
@@ -55,7 +55,7 @@ func (n *rejectingNode) PublishStream(stream contract.Broker_PublishStreamServer
 		if err != nil {
 			return err
 		}
-		if !n.hasRejected.Swap(true) {
+		if !n.hasRejected.Swap(true) || !n.respondsFirst {
 			if n.respondsFirst {
 				_ = stream.Send(&contract.PublishStreamResponse{Results: one})
 			}
@@ -184,8 +184,8 @@ func TestUnavailableShardRarelyMovesAPublisherThatIsServed(t *testing.T) {
 		p.outbox.inFlight = map[int64]*Pending{1: {subject: "a"}, 2: {subject: "b"}}
 		p.failedOverAt = time.Now().Add(-test.since)
 
-		if _, moves := p.settle(&contract.PublishStreamResponse{Results: []*contract.PublishResult{test.other, rejected}}, false); moves != test.moves {
-			t.Errorf("after %s and the result %v, moves = %t", test.since, test.other, moves)
+		if outage, _ := p.settle(&contract.PublishStreamResponse{Results: []*contract.PublishResult{test.other, rejected}}, false); (outage != nil) != test.moves {
+			t.Errorf("after %s and the result %v, the outage is %v", test.since, test.other, outage)
 		}
 	}
 }

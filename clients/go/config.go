@@ -15,7 +15,9 @@ type Config struct {
 	Timeout time.Duration
 	// TLS configures encryption and an optional client certificate. If nil, TLS is disabled.
 	TLS *tls.Config
-	// Token returns the bearer token for the next call or stream.
+	// TLSFiles enables TLS with files that are read for each new connection. They override the same settings in TLS.
+	TLSFiles TLSFiles
+	// Token returns the bearer token for the next call or stream. After an error, the call is retried.
 	Token func(context.Context) (string, error)
 	// Inject adds headers to each message, such as the trace context of ctx.
 	Inject func(ctx context.Context, headers map[string]string)
@@ -37,14 +39,3 @@ type Event struct {
 	// Err is nil on success.
 	Err *Error
 }
-
-// bearer passes [Config.Token] to gRPC.
-type bearer func(context.Context) (string, error)
-
-func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
-	token, err := b(ctx)
-	return map[string]string{"authorization": "Bearer " + token}, err
-}
-
-// RequireTransportSecurity returns false, because a sidecar proxy may add TLS.
-func (bearer) RequireTransportSecurity() bool { return false }

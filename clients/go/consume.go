@@ -190,11 +190,11 @@ func (w *worker) run(self *contract.Worker) error {
 			retries, accepted = newRetries(w.nodes), true
 		}
 		pause := retries.pauseAfter(failure)
-		if !failure.isTransient() {
+		if !retries.mayRetry(failure) {
 			w.nodes.leave(node)
 			pause = longestPause
 		}
-		refused := slices.Contains(fatalForWorkers, failure.Code)
+		refused := slices.Contains(fatalForWorkers, failure.Code) && !retries.mayRetry(failure)
 		if refused || w.life.Err() != nil || retries.shouldFailFast() || (!accepted && pause >= retries.left()) {
 			return failure
 		}

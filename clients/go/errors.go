@@ -31,6 +31,8 @@ type Error struct {
 	RetryAfter time.Duration
 
 	cause error
+	// inDoubt is whether an earlier attempt may have stored the message.
+	inDoubt bool
 }
 
 // errorOf converts a gRPC error, including its google.rpc details.
@@ -41,6 +43,13 @@ func errorOf(err error, node string) *Error {
 	// Internal. The same applies if an overloaded node ends a call in the middle of a message.
 	if failure.Code == codes.Internal && (strings.Contains(failure.Message, "RST_STREAM") || failure.Message == "unexpected EOF") {
 		failure.Code = codes.Unavailable
+	}
+	// A proxy may count a whole stream as one request, so a new stream can succeed.
+	if failure.Code == codes.Unknown && strings.Contains(failure.Message, ": 413 ") {
+		failure.Code = codes.Unavailable
+	}
+	if failure.isTokenFailure() {
+		failure.RetryAfter = tokenPause
 	}
 	for _, detail := range answer.Details() {
 		switch detail := detail.(type) {
@@ -80,16 +89,35 @@ func (e *Error) Error() string {
 // Unwrap returns gRPC's error, or the context's error if the context ended the call.
 func (e *Error) Unwrap() error { return e.cause }
 
-// MayHaveHappened returns whether the message may have been published despite the error.
-func (e *Error) MayHaveHappened() bool { return e.isOutage() }
+// MayHaveHappened returns whether any attempt may have published the message despite the error.
+func (e *Error) MayHaveHappened() bool {
+	return e.inDoubt || e.isOutage() || e.Code == codes.Internal || e.Code == codes.Unknown
+}
+
+// withDoubt returns this error for a message that an earlier attempt may have stored.
+func (e *Error) withDoubt() *Error {
+	if e.MayHaveHappened() {
+		return e
+	}
+	doubtful := *e
+	doubtful.inDoubt, doubtful.Message = true, e.Message+"; an earlier attempt may have stored the message"
+	return &doubtful
+}
+
+func (e *Error) isTokenFailure() bool { return strings.HasPrefix(e.Message, tokenFailed) }
+
+// isTransportFailure returns whether a proxy or the network ended the call.
+func (e *Error) isTransportFailure() bool {
+	return e.isOutage() && e.Reason == "" && e.Code != codes.DeadlineExceeded
+}
 
 // isOutage returns whether the node is unreachable, unavailable or unresponsive, in which case another node may
 // succeed. This includes the CANCELLED status, which calls return when their node is killed.
 func (e *Error) isOutage() bool {
-	return e.Code == codes.Unavailable || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
+	return (e.Code == codes.Unavailable && !e.isTokenFailure()) || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
 }
 
 // isTransient returns whether the error is temporary, so that a retry may succeed.
 func (e *Error) isTransient() bool {
-	return e.isOutage() || (e.Code == codes.ResourceExhausted && e.RetryAfter > 0)
+	return e.isOutage() || e.isTokenFailure() || (e.Code == codes.ResourceExhausted && e.RetryAfter > 0)
 }

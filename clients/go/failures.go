@@ -23,6 +23,9 @@ func (u *unreadFailures) add(message *Pending) {
 		u.tally = &tally{first: message.err}
 	}
 	u.tally.count++
+	if first, ok := u.tally.first.(*Error); ok && message.doubts > 0 {
+		u.tally.first = first.withDoubt()
+	}
 	message.tally = u.tally
 }
 

@@ -50,8 +50,8 @@ func newNode(address string, config Config, more ...grpc.DialOption) (*node, err
 		return nil, fmt.Errorf("%q is not HOST:PORT; pass each address separately", address)
 	}
 	security := insecure.NewCredentials()
-	if config.TLS != nil {
-		security = credentials.NewTLS(config.TLS)
+	if config.TLS != nil || config.TLSFiles != (TLSFiles{}) {
+		security = reloadingTLS{credentials.NewTLS(config.TLS), config}
 	}
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(security),

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 )
 
@@ -32,8 +33,9 @@ type nodes struct {
 
 	mutex sync.Mutex
 	// all lists the nodes in failover order. A failed node moves to the end.
-	all    []*node
-	leader *node
+	all []*node
+	// preferred receives the publishes until it fails. It is usually the leader.
+	preferred *node
 	// open holds the nodes with open connections, including replaced nodes until their last call ends.
 	open map[*node]struct{}
 }
@@ -44,6 +46,9 @@ func newNodes(config Config) (*nodes, error) {
 	}
 	if config.Timeout < 0 {
 		return nil, fmt.Errorf("the timeout is %s; it must not be negative", config.Timeout)
+	}
+	if _, err := config.TLSFiles.load(nil); err != nil {
+		return nil, err
 	}
 	n := &nodes{timeout: cmp.Or(config.Timeout, defaultTimeout), config: config, open: map[*node]struct{}{}}
 	for _, address := range config.Addresses {
@@ -63,13 +68,13 @@ func (n *nodes) count() int {
 	return len(n.all)
 }
 
-// acquire returns the current node or, for publishing, the leader if it is known. The caller must release the node.
+// acquire returns the current node or, for publishing, the preferred node. The caller must release the node.
 func (n *nodes) acquire(publishing bool) *node {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	node := n.all[0]
-	if publishing && n.leader != nil {
-		node = n.leader
+	if publishing && n.preferred != nil {
+		node = n.preferred
 	}
 	node.users++
 	return node
@@ -87,6 +92,13 @@ func (n *nodes) release(node *node) {
 	}
 }
 
+// prefer routes publishes to a configured address until it fails.
+func (n *nodes) prefer(address string) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.preferred = n.all[slices.IndexFunc(n.all, func(node *node) bool { return node.address == address })]
+}
+
 // follow routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores
 // a leader that is not configured or not connected, because that node may be unreachable.
 func (n *nodes) follow(address string) bool {
@@ -102,7 +114,7 @@ func (n *nodes) follow(address string) bool {
 	if node.connection.GetState() != connectivity.Ready {
 		return false
 	}
-	n.leader = node
+	n.preferred = node
 	return true
 }
 
@@ -111,7 +123,8 @@ func (n *nodes) report(node *node, event Event) {
 	if event.Err == nil || event.Err.Reason != "" {
 		n.answered.Store(true)
 	}
-	if event.Err != nil && event.Err.isOutage() {
+	// A new certificate needs a new connection.
+	if event.Err != nil && (event.Err.isOutage() || event.Err.Code == codes.Unauthenticated) {
 		n.leave(node)
 	}
 	if n.config.Observe != nil {
@@ -145,8 +158,8 @@ func (n *nodes) moveToEnd(failed *node) (replaced bool) {
 	if index < 0 {
 		return false // another call has already replaced the node
 	}
-	if n.leader == failed {
-		n.leader = nil
+	if n.preferred == failed {
+		n.preferred = nil
 	}
 	next := failed
 	if time.Since(failed.created) >= shortestLife && !n.closed.Load() {

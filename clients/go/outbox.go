@@ -3,6 +3,7 @@ package raftbroker
 import (
 	"cmp"
 	"container/list"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -19,6 +20,10 @@ const (
 	frameBytes = 512 << 10
 	// frameResumptions limits the subjects that a frame resumes without having messages for them.
 	frameResumptions = 100
+	// A message above suspectBytes fails once it has broken maxBrokenStreams streams.
+	suspectBytes     = 64 << 10
+	maxBrokenStreams = 4
+	undeliverable    = "every stream broke while sending this message of %d bytes; a proxy probably limits the request size, such as nginx with client_max_body_size"
 )
 
 // outbox tracks a publisher's messages until they are finished, and decides which to send next. It is guarded by the
@@ -26,10 +31,10 @@ const (
 type outbox struct {
 	// pending holds the unfinished messages in call order, in which they also time out. The other collections may
 	// still contain finished messages.
-	pending list.List
-	added   uint64
-	unsent  []*Pending
-	paused  map[string]*pause
+	pending           list.List
+	added, lastStored uint64
+	unsent            []*Pending
+	paused            map[string]*pause
 	// quotas holds when to retry each exceeded quota, by its description. A quota's subjects share this time.
 	quotas map[string]time.Time
 	// frameLimit is below frameBytes after a node has rejected a frame.
@@ -38,10 +43,14 @@ type outbox struct {
 	failure *Error
 
 	// State of the current stream.
-	inFlight                   map[int64]*Pending
-	inFlightBySubject          map[string]int
-	resumed                    map[string]bool
-	sent, answered, retryBytes int64
+	inFlight          map[int64]*Pending
+	inFlightBySubject map[string]int
+	resumed           map[string]bool
+	sent, answered    int64
+	slowStart         slowStart
+	hasStored         bool
+	// suspect may have broken the stream.
+	suspect *Pending
 }
 
 // pause holds a rejected subject's messages, so that they neither overtake each other nor delay other subjects.
@@ -67,7 +76,7 @@ type frame struct {
 }
 
 func newOutbox() *outbox {
-	o := &outbox{paused: map[string]*pause{}, quotas: map[string]time.Time{}, frameLimit: frameBytes}
+	o := &outbox{paused: map[string]*pause{}, quotas: map[string]time.Time{}, frameLimit: frameBytes, slowStart: slowStart{limit: unlimitedBytes}}
 	o.rewind()
 	return o
 }
@@ -86,6 +95,32 @@ func (o *outbox) finish(message *Pending, id int64, err error) {
 	}
 }
 
+// fail finishes a message with an error that describes all attempts.
+func (o *outbox) fail(message *Pending, last *Error) {
+	if message.doubts > 0 {
+		last = last.withDoubt()
+	}
+	o.finish(message, 0, last)
+}
+
+func (o *outbox) failAll(failure *Error) {
+	for !o.isEmpty() {
+		o.fail(o.oldest(), failure)
+	}
+}
+
+// shed fails the paused messages that would time out by the given time. It keeps those that no later message has
+// overtaken, because they may be waiting for the whole cluster.
+func (o *outbox) shed(by time.Time, node string) {
+	for _, pause := range o.paused {
+		for _, message := range pause.held {
+			if !message.isFinished() && message.order < o.lastStored && !message.giveUpAt.After(by) {
+				o.fail(message, o.timeoutOf(message, node))
+			}
+		}
+	}
+}
+
 // postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines.
 func (o *outbox) postpone(giveUpAt time.Time) {
 	for element := o.pending.Front(); element != nil; element = element.Next() {
@@ -99,14 +134,13 @@ func (o *outbox) oldest() *Pending { return o.pending.Front().Value.(*Pending) }
 
 func (o *outbox) isEmpty() bool { return o.pending.Len() == 0 }
 
-// timeoutOf returns the error for an overdue message: the last failure, unless that would hide that the message may
-// have been published.
+// timeoutOf returns the error for an overdue message: the last temporary failure, if there is one.
 func (o *outbox) timeoutOf(message *Pending, node string) *Error {
 	failure := o.failure
 	if pause := o.paused[message.subject]; pause != nil {
 		failure = pause.failure
 	}
-	if failure != nil && (failure.isOutage() || (failure.isTransient() && message.doubts == 0)) {
+	if failure != nil && failure.isTransient() {
 		return failure
 	}
 	return errorOf(errSilent, node)
@@ -114,9 +148,10 @@ func (o *outbox) timeoutOf(message *Pending, node string) *Error {
 
 // nextFrame returns the next frame and its size, which is 0 if there is nothing to send.
 func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64) {
+	o.slowStart.onTick(now)
 	frame := &frame{}
 	for _, subject := range o.due(now) {
-		if o.retryBytes < frameBytes {
+		if o.slowStart.retryBytes < frameBytes {
 			o.resume(subject, o.paused[subject], frame)
 		}
 	}
@@ -142,7 +177,7 @@ func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64
 
 // due returns the paused subjects that may be retried, in order.
 func (o *outbox) due(now time.Time) (subjects []string) {
-	if o.retryBytes >= frameBytes {
+	if o.slowStart.retryBytes >= frameBytes {
 		return nil
 	}
 	for subject, pause := range o.paused {
@@ -169,7 +204,7 @@ func (o *outbox) resume(subject string, pause *pause, frame *frame) {
 	o.resumed[subject] = true
 	slices.SortFunc(pause.held, func(a, b *Pending) int { return cmp.Compare(a.order, b.order) })
 	for ; len(pause.held) > 0 && pause.held[0].wasRejected; pause.held = pause.held[1:] {
-		if o.retryBytes >= frameBytes || !o.put(pause.held[0], frame) {
+		if o.slowStart.retryBytes >= frameBytes || !o.put(pause.held[0], frame) {
 			return
 		}
 	}
@@ -191,7 +226,7 @@ func (o *outbox) put(message *Pending, frame *frame) bool {
 	if message.isFinished() {
 		return true
 	}
-	if frame.bytes > 0 && frame.bytes+message.bytes > o.frameLimit {
+	if !o.slowStart.allows(message) || (frame.bytes > 0 && frame.bytes+message.bytes > o.frameLimit) {
 		return false
 	}
 	request := message.request
@@ -205,9 +240,7 @@ func (o *outbox) put(message *Pending, frame *frame) bool {
 	o.inFlight[o.sent] = message
 	o.inFlightBySubject[message.subject]++
 	message.doubts++
-	if message.wasRejected {
-		o.retryBytes += message.bytes
-	}
+	o.slowStart.onSent(message)
 	return true
 }
 
@@ -227,22 +260,21 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	if o.inFlightBySubject[message.subject]--; o.inFlightBySubject[message.subject] == 0 {
 		delete(o.inFlightBySubject, message.subject)
 	}
-	if message.wasRejected {
-		o.retryBytes -= message.bytes
-	}
+	o.slowStart.onResult(message, now)
 	if failure == nil {
+		o.hasStored, o.lastStored = true, max(o.lastStored, message.order)
 		o.finish(message, result.Id, nil)
 		return
+	}
+	if !failure.MayHaveHappened() {
+		message.doubts--
 	}
 	if o.paused[message.subject] == nil && (failure.isOutage() || failure.Code == codes.ResourceExhausted) {
 		o.paused[message.subject] = &pause{}
 	}
 	if !failure.isTransient() {
-		o.finish(message, 0, failure)
+		o.fail(message, failure)
 		return
-	}
-	if !failure.isOutage() {
-		message.doubts--
 	}
 	pause := o.paused[message.subject]
 	pause.failure, pause.until = failure, now.Add(max(failure.RetryAfter, firstPause))
@@ -253,41 +285,69 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	o.hold(message)
 }
 
-// blame applies the failure of a stream. An accepted stream is retried after any failure, because its credential may
-// have been replaced since.
-func (o *outbox) blame(failure *Error, accepted, failFast bool) {
-	o.failure = failure
-	for _, message := range o.inFlight {
-		if failure.isTransient() && !failure.isOutage() {
-			message.doubts--
+// rejectFrame handles an error that ended the stream because of one frame. It returns false for other errors.
+func (o *outbox) rejectFrame(failure *Error) bool {
+	if len(o.inFlight) == 0 || (failure.Code != codes.InvalidArgument && failure.Reason != "BODY_TOO_LARGE") {
+		return false
+	}
+	// A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
+	o.markInFlightAsNotStored()
+	first := o.inFlight[slices.Min(slices.Collect(maps.Keys(o.inFlight)))]
+	if o.frameLimit = first.frameBytes / 2; first.frameBytes == first.bytes {
+		o.frameLimit = frameBytes
+		o.fail(first, failure)
+	}
+	return true
+}
+
+// onBroken makes the next stream start slowly, and looks for a message that is too large for a proxy.
+func (o *outbox) onBroken(failure *Error, accepted bool) {
+	o.failure, o.slowStart.limit = failure, initialBytes
+	if !accepted && !failure.MayHaveHappened() {
+		o.markInFlightAsNotStored()
+	}
+	if !accepted || !failure.isTransportFailure() {
+		return
+	}
+	for _, sequence := range slices.Sorted(maps.Keys(o.inFlight)) {
+		if message := o.inFlight[sequence]; message.bytes > suspectBytes && !message.wasRejected && !message.isFinished() {
+			o.suspect = message
+			break
 		}
 	}
-	switch {
-	case failure.isTransient() && !failFast:
-	case len(o.inFlight) > 0 && (failure.Code == codes.InvalidArgument || failure.Reason == "BODY_TOO_LARGE"):
-		// A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
-		suspect := o.inFlight[slices.Min(slices.Collect(maps.Keys(o.inFlight)))]
-		if o.frameLimit = suspect.frameBytes / 2; suspect.frameBytes == suspect.bytes {
-			o.frameLimit = frameBytes
-			o.finish(suspect, 0, failure)
-		}
-	case failFast || !accepted:
-		for !o.isEmpty() {
-			o.finish(o.oldest(), 0, failure)
+	if o.suspect != nil && !o.hasStored {
+		if o.suspect.brokenStreams++; o.suspect.brokenStreams >= maxBrokenStreams {
+			text := fmt.Sprintf(undeliverable, o.suspect.bytes)
+			o.fail(o.suspect, &Error{Node: failure.Node, Code: codes.ResourceExhausted, Message: text, cause: failure})
 		}
 	}
 }
 
-// rewind queues all unfinished messages for a new stream.
+func (o *outbox) markInFlightAsNotStored() {
+	for _, message := range o.inFlight {
+		message.doubts--
+	}
+}
+
+// rewind queues all unfinished messages for a new stream. The interrupted subjects go last, so that subjects take
+// turns. The suspect goes first, to show whether it can pass.
 func (o *outbox) rewind() {
-	o.inFlight, o.inFlightBySubject, o.resumed = map[int64]*Pending{}, map[string]int{}, map[string]bool{}
-	o.unsent, o.sent, o.answered, o.retryBytes = nil, 0, 0, 0
+	isRequeued := func(m *Pending) bool { return o.inFlightBySubject[m.subject] > 0 || o.paused[m.subject] != nil }
 	for _, pause := range o.paused {
 		pause.held = nil
 	}
+	var first, last []*Pending
 	for element := o.pending.Front(); element != nil; element = element.Next() {
-		if message := element.Value.(*Pending); !o.hold(message) {
-			o.unsent = append(o.unsent, message)
+		switch message := element.Value.(*Pending); {
+		case !isRequeued(message) || o.hold(message):
+		case o.suspect != nil && message.subject == o.suspect.subject && message.order <= o.suspect.order:
+			first = append(first, message)
+		default:
+			last = append(last, message)
 		}
 	}
+	waiting := slices.DeleteFunc(o.unsent, func(m *Pending) bool { return m.isFinished() || isRequeued(m) })
+	o.unsent = slices.Concat(first, waiting, last)
+	o.inFlight, o.inFlightBySubject, o.resumed = map[int64]*Pending{}, map[string]int{}, map[string]bool{}
+	o.sent, o.answered, o.hasStored, o.suspect, o.slowStart = 0, 0, false, nil, slowStart{limit: o.slowStart.limit}
 }

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -34,14 +35,20 @@ const (
 	publishTick = 20 * time.Millisecond
 	// failoverInterval limits how often an unavailable shard makes a publisher try another node.
 	failoverInterval = 2 * time.Second
-	// servedFailoverInterval applies instead while the node stores other messages, which a frozen next node would delay.
+	// servedFailoverInterval applies instead while the node stores other messages, which a switch would resend.
 	servedFailoverInterval = 15 * time.Second
+	probeTimeout           = 2 * time.Second
+	// silenceMemory is how long after a node's silence a broken stream returns to its own node first.
+	silenceMemory = time.Minute
+	// While the window is full, paused messages fail after one stalledFraction of the timeout.
+	stalledFraction = 6
 	// To switch to the leader without resending, a publisher stops sending until all results have arrived. It waits for
 	// at most leaderWait, once per leaderWaitInterval.
 	leaderWait         = 500 * time.Millisecond
 	leaderWaitInterval = 10 * time.Second
 
-	streamMethod = "PublishStream"
+	streamMethod  = "PublishStream"
+	resultsHeader = "publish-results"
 )
 
 var (
@@ -61,6 +68,8 @@ type Publisher struct {
 	client   *Client
 	failures unreadFailures
 	window   *semaphore.Weighted
+	// blocked counts the callers that wait for room in the window.
+	blocked atomic.Int64
 	// ctx is cancelled by Close.
 	ctx context.Context
 	end context.CancelFunc
@@ -72,9 +81,9 @@ type Publisher struct {
 	outbox          *outbox
 	closed, ticking bool
 	// address is the node of the current or last stream.
-	address                            string
-	failedOverAt, storedAt, waitsUntil time.Time
-	// accepted is whether the current stream has received a response.
+	address                                      string
+	failedOverAt, storedAt, silentAt, waitsUntil time.Time
+	// accepted is whether a node has accepted the current stream. It is owned by the run goroutine.
 	accepted bool
 	// silence is the timer that cancels the current stream if the node does not respond in time.
 	silence *time.Timer
@@ -104,6 +113,8 @@ type Pending struct {
 	retryFailed bool
 	// doubts counts the attempts that may have published the message.
 	doubts int
+	// brokenStreams counts the streams that broke although they began with this message.
+	brokenStreams int
 
 	answered chan struct{}
 	id       int64
@@ -156,8 +167,10 @@ func (p *Publisher) Close() error {
 // flight, and stops blocking when ctx is done. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
 	message, err := p.newMessage(ctx, subject, body, options)
-	if err == nil {
+	if err == nil && (ctx.Err() != nil || !p.window.TryAcquire(message.bytes)) {
+		p.blocked.Add(1)
 		err = p.window.Acquire(ctx, message.bytes)
+		p.blocked.Add(-1)
 	}
 	if err == nil {
 		message.request.Body, message.request.Headers = slices.Clone(message.request.Body), maps.Clone(message.request.Headers)
@@ -201,7 +214,7 @@ func (p *Publisher) call(ctx context.Context, subject string, body []byte, optio
 	if !added {
 		return 0, &failure
 	}
-	p.outbox.finish(message, 0, &failure)
+	p.outbox.fail(message, &failure)
 	return message.id, message.err
 }
 
@@ -253,7 +266,10 @@ func (p *Publisher) tick() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	for o := p.outbox; !o.isEmpty() && time.Now().After(o.oldest().giveUpAt); {
-		o.finish(o.oldest(), 0, o.timeoutOf(o.oldest(), p.address))
+		o.fail(o.oldest(), o.timeoutOf(o.oldest(), p.address))
+	}
+	if timeout := p.client.nodes.timeout; p.blocked.Load() > 0 {
+		p.outbox.shed(time.Now().Add(timeout-timeout/stalledFraction), p.address)
 	}
 	p.ticking = false
 	p.signal()
@@ -294,40 +310,49 @@ func (p *Publisher) attempt() time.Duration {
 		return 0
 	}
 	failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
-	if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
-		// Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
-		p.retries = newRetries(p.client.nodes)
-	}
-	pause := p.retries.pauseAfter(failure)
-	failFast := p.retries.shouldFailFast()
-	if failFast {
-		p.retries, pause = newRetries(p.client.nodes), 0
-	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.outbox.blame(failure, p.accepted, failFast)
+	if p.outbox.rejectFrame(failure) {
+		return 0
+	}
+	if failure.Code == codes.DeadlineExceeded {
+		p.silentAt = time.Now()
+	} else if p.outbox.hasStored || (p.accepted && time.Since(began) > longestPause) {
+		p.retries = newRetries(p.client.nodes) // this is a new outage
+		if time.Since(p.silentAt) < silenceMemory {
+			p.client.nodes.prefer(node.address)
+		}
+	}
+	p.outbox.onBroken(failure, p.accepted)
+	pause := p.retries.pauseAfter(failure)
+	if p.retries.shouldFailFast() || !(p.retries.mayRetry(failure) || p.outbox.hasStored) {
+		p.outbox.failAll(failure)
+		p.retries, pause = newRetries(p.client.nodes), 0
+	}
 	return pause
 }
 
 // publishAt sends all unacknowledged and new messages to a node until the stream breaks, and returns the reason.
 func (p *Publisher) publishAt(node *node) error {
-	ctx, cancel := context.WithCancelCause(metadata.AppendToOutgoingContext(p.ctx, "publish-results", "unordered"))
+	ctx, cancel := context.WithCancelCause(metadata.AppendToOutgoingContext(p.ctx, resultsHeader, "unordered"))
 	p.mutex.Lock()
 	p.outbox.rewind()
 	p.address, p.largest, p.accepted, p.waitsUntil = node.address, 0, false, time.Time{}
 	p.silence = time.AfterFunc(p.allowance(), func() { cancel(errSilent) })
 	p.mutex.Unlock()
-	var sender sync.WaitGroup
+	var tasks sync.WaitGroup
 	stream, err := node.broker.PublishStream(ctx)
 	if err == nil {
-		sender.Go(func() { p.send(ctx, stream) })
-		err = p.receive(stream, node)
+		tasks.Go(func() { p.send(ctx, stream) })
+		headers, _ := stream.Header() // receive returns the error
+		p.accepted = len(headers.Get(resultsHeader)) > 0
+		err = p.receive(stream, node, func() { tasks.Go(func() { p.probe(ctx, cancel) }) })
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	cancel(nil)
-	sender.Wait()
+	tasks.Wait()
 	return err
 }
 
@@ -341,7 +366,31 @@ func (p *Publisher) send(ctx context.Context, stream contract.Broker_PublishStre
 	}
 }
 
-func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *node) error {
+// probe opens an empty stream to the next node, and moves there only if it responds, because a frozen node would delay
+// the other shards' messages.
+func (p *Publisher) probe(ctx context.Context, endStream context.CancelCauseFunc) {
+	nodes := p.client.nodes
+	next := nodes.acquire(false)
+	defer nodes.release(next)
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	stream, err := next.broker.PublishStream(limited)
+	if err == nil {
+		_ = stream.CloseSend() // Recv returns the error
+		_, err = stream.Recv()
+	}
+	if errors.Is(err, io.EOF) {
+		nodes.prefer(next.address)
+		endStream(errMoved)
+		return
+	}
+	nodes.leave(next)
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.silentAt = time.Now()
+}
+
+func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *node, startProbe func()) error {
 	for {
 		response, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -359,10 +408,15 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 		if moves {
 			return errMoved
 		}
+		if failure != nil && failure.isOutage() {
+			p.client.nodes.prefer(node.address)
+			startProbe()
+		}
 	}
 }
 
-// settle applies a response. It returns a failure to report, and whether to continue on another node.
+// settle applies a response. It returns a failure to report, which is an outage if the next node should be probed, and
+// whether to continue on the leader.
 func (p *Publisher) settle(response *contract.PublishStreamResponse, follows bool) (reported *Error, moves bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -378,14 +432,14 @@ func (p *Publisher) settle(response *contract.PublishStreamResponse, follows boo
 		} else {
 			failure = errorOf(status.ErrorProto(result.Error), p.address)
 			if failure.isOutage() && p.mayFailOver(now) {
-				p.failedOverAt, reported, moves = now, failure, true
-			} else if !failure.isOutage() && !moves {
+				p.failedOverAt, reported = now, failure
+			} else if !failure.isOutage() && reported == nil {
 				reported = failure
 			}
 		}
 		p.outbox.settle(result, failure, now)
 	}
-	moves = moves || (follows && len(p.outbox.inFlight) == 0)
+	moves = follows && len(p.outbox.inFlight) == 0
 	if moves || (follows && now.Sub(p.waitsUntil) >= leaderWaitInterval) {
 		p.waitsUntil = now.Add(leaderWait)
 	}

@@ -29,6 +29,8 @@ type retries struct {
 	absences int
 	// timeouts counts the attempts that timed out.
 	timeouts int
+	// denials counts the attempts whose credential was rejected.
+	denials  int
 	pause    time.Duration
 	giveUpAt time.Time
 }
@@ -53,7 +55,7 @@ func (r *retries) shouldFailFast() bool {
 // wait returns nil when it is time for the next attempt, or the final error if no attempts remain.
 func (r *retries) wait(ctx context.Context, failure *Error) error {
 	pause := r.pauseAfter(failure)
-	if ctx.Err() != nil || !failure.isTransient() || r.shouldFailFast() || pause >= r.left() {
+	if ctx.Err() != nil || !r.mayRetry(failure) || r.shouldFailFast() || pause >= r.left() {
 		return failure
 	}
 	select {
@@ -66,8 +68,17 @@ func (r *retries) wait(ctx context.Context, failure *Error) error {
 	}
 }
 
+// mayRetry returns whether a failure that pauseAfter has counted is temporary. A rejected credential is retried once,
+// because it may have been replaced since it was read.
+func (r *retries) mayRetry(failure *Error) bool {
+	return failure.isTransient() || (failure.Code == codes.Unauthenticated && r.denials == 1)
+}
+
 // pauseAfter returns how long to wait after a transient failure.
 func (r *retries) pauseAfter(failure *Error) time.Duration {
+	if failure.Code == codes.Unauthenticated {
+		r.denials++
+	}
 	if !failure.isOutage() {
 		return failure.RetryAfter
 	}

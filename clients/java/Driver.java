@@ -48,6 +48,7 @@ final class Driver {
   private List<ReceivedMessage> received;
   private BrokerClient client;
   private Thread subscriber;
+  private Publisher tracked;
 
   public static void main(String[] args) throws Exception {
     Driver driver = new Driver();
@@ -73,6 +74,7 @@ final class Driver {
       case "consume" ->
           consume(words[1], Integer.parseInt(words[2]), millis(words[3]), millis(words[4]));
       case "forget" -> forget(words[1], Integer.parseInt(words[2]), words[3]);
+      case "track" -> track(words[1], words[2], Integer.parseInt(words[3]));
       case "fire" -> {
         for (int body = 1; body <= Integer.parseInt(words[2]); body++) {
           client.publish(words[1], ByteString.copyFromUtf8("" + body));
@@ -152,15 +154,33 @@ final class Driver {
             .inject(headers -> headers.putAll(trace.get()))
             .observe(Driver::observe);
     if (!secrets.isEmpty()) {
-      builder
-          .token(() -> read(Path.of(secrets, "token")))
-          .credentials(
+      if (Files.exists(Path.of(secrets, "token"))) {
+        builder.token(() -> read(Path.of(secrets, "token")));
+      }
+      builder.reloadingCredentials(
+          () ->
               TlsChannelCredentials.newBuilder()
                   .trustManager(new File(secrets, "ca.crt"))
                   .keyManager(new File(secrets, "tls.crt"), new File(secrets, "tls.key"))
                   .build());
     }
     client = builder.build();
+    tracked = client.publisher();
+  }
+
+  private void track(String subject, String tag, int padding) throws InterruptedException {
+    tracked
+        .publish(subject, ByteString.copyFromUtf8(tag + " ".repeat(padding)))
+        .whenComplete(
+            (id, e) ->
+                say(
+                    "tracked",
+                    subject,
+                    tag,
+                    e == null
+                        ? "stored"
+                        : (((BrokerClientException) e).isOutage() ? "unknown " : "rejected ")
+                            + e.getMessage()));
   }
 
   private String stream(String subject, int count) throws InterruptedException {

@@ -2,19 +2,21 @@
 import { rejects } from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import {
   BrokerError,
   Client,
   type Delivery,
   type Message,
+  type Publisher,
   type ReceivedMessage,
   type Start,
   type SubjectDescription,
 } from "raftbroker";
 
 let client: Client;
+let tracked: Publisher;
 let trace = {};
 const handlerTrace = new AsyncLocalStorage<object>();
 let released = false;
@@ -91,17 +93,18 @@ async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
 
 const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   async connect(addresses, millis, secrets) {
-    const read = (name: string) => readFileSync(`${secrets}/${name}`, "utf8");
+    const file = (name: string) => `${secrets}/${name}`;
     trace = {};
     client = new Client(addresses.includes(";") ? (addresses as never) : addresses.split(","), {
       timeoutMillis: Number(millis),
       inject: (headers) => Object.assign(headers, trace, handlerTrace.getStore()),
       observe: (e) => say("event", e.method, e.node, e.count, e.millis > 0, e.error === undefined),
       ...(secrets && {
-        tls: { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key") },
-        token: () => read("token"),
+        tls: { caFile: file("ca.crt"), certFile: file("tls.crt"), keyFile: file("tls.key") },
       }),
+      ...(existsSync(file("token")) && { token: () => readFileSync(file("token"), "utf8") }),
     });
+    tracked = client.publisher();
   },
   close: async () => client.close(),
   async trace(traceparent) {
@@ -139,6 +142,14 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     await (ending === "flush"
       ? publisher.flush()
       : (ending === "close" ? publisher : client).close());
+  },
+  async track(subject, tag, padding) {
+    const { id } = await tracked.publish(subject, tag + " ".repeat(Number(padding)));
+    id.then(
+      () => say("tracked", subject, tag, "stored"),
+      (error) =>
+        say("tracked", subject, tag, error.mayHaveHappened ? "unknown" : "rejected", error),
+    );
   },
   async fire(subject, count) {
     for (let body = 1; body <= Number(count); body++) {

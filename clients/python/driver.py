@@ -80,6 +80,10 @@ def fork(subject: str, address: str) -> str:
         return answer.reason if isinstance(answer, BrokerError) else answer
 
     with BlockingClient([address]) as client, pickle.loads(pickle.dumps(client)) as copy:
+        try:
+            client.publish("a..b", "parent")
+        except BrokerError as error:
+            _kept = error  # must not prevent the forks
         answers = [client.publish(subject, "parent"), in_child(client, subject), in_child(client, subject)]
         answers += [in_child(copy, subject), in_child(client, "a..b"), client.publish(subject, "parent")]
         with closing(client.subscribe(subject, Start.earliest())) as messages:
@@ -105,6 +109,7 @@ class Driver:
     client: Client | BlockingClient
     subscription: asyncio.Task[None]
     received: Sequence[ReceivedMessage | BlockingReceivedMessage]
+    tracked: Any
     released = freed = False
 
     async def run(self, command: str, subject: str, *rest: str) -> object:
@@ -173,6 +178,8 @@ class Driver:
                 await result(
                     {"flush": publisher.flush, "close": publisher.close, "client": self.client.close}[rest[1]]()
                 )
+            case "track":
+                await self.track(subject, rest[0], int(rest[1]))
             case "fire":
                 self.fire(subject, map(str, range(1, int(rest[0]) + 1)))
             case "start":
@@ -219,10 +226,22 @@ class Driver:
             observe=lambda e: say("event", e.method, e.node, e.count, e.seconds > 0, e.error is None),
         )
         if secrets:
-            options["tls"] = Tls(*(Path(secrets, name).read_bytes() for name in ("ca.crt", "tls.crt", "tls.key")))
-            options["token"] = Path(secrets, "token").read_text
+            options["tls"] = Tls(*(Path(secrets, name) for name in ("ca.crt", "tls.crt", "tls.key")))
+            if Path(secrets, "token").exists():
+                options["token"] = Path(secrets, "token").read_text
         given = addresses if ";" in addresses else addresses.split(",")
         self.client = (BlockingClient if "--blocking" in sys.argv else Client)(given, **options)
+        self.tracked = None
+
+    async def track(self, subject: str, tag: str, padding: int) -> None:
+        def report(answer: Future[Any]) -> None:
+            if isinstance(error := answer.exception(), BrokerError):
+                say("tracked", subject, tag, "unknown" if error.may_have_happened else "rejected", error)
+            else:
+                say("tracked", subject, tag, "stored")
+
+        self.tracked = self.tracked or self.client.publisher()
+        (await result(self.tracked.publish(subject, tag + " " * padding))).add_done_callback(report)
 
     async def cancel(self, subject: str) -> bool:
         try:

@@ -68,6 +68,7 @@ nav:
       - operations/kubernetes.md
       - operations/security.md
       - operations/envoy.md
+      - operations/proxies.md
       - operations/databases.md
       - operations/cluster.md
       - operations/membership.md

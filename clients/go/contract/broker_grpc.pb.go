@@ -82,7 +82,7 @@ type BrokerClient interface {
 	// With the request metadata "publish-results: unordered", subjects do not delay each other. Each result is sent as
 	// soon as it is known, with its sequence, and the stream stays open after failures (see resumed_subjects). While the
 	// stream waits behind other publishers, it receives an empty response every second. Nodes before 1.3 ignore this
-	// metadata.
+	// metadata. Since 1.4, the response headers repeat it, which shows that a node has accepted the stream.
 	PublishStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PublishStreamRequest, PublishStreamResponse], error)
 	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
 	// sent as soon as the subscription is established. A slow subscriber reads at its own pace; only if it stops
@@ -307,7 +307,7 @@ type BrokerServer interface {
 	// With the request metadata "publish-results: unordered", subjects do not delay each other. Each result is sent as
 	// soon as it is known, with its sequence, and the stream stays open after failures (see resumed_subjects). While the
 	// stream waits behind other publishers, it receives an empty response every second. Nodes before 1.3 ignore this
-	// metadata.
+	// metadata. Since 1.4, the response headers repeat it, which shows that a node has accepted the stream.
 	PublishStream(grpc.BidiStreamingServer[PublishStreamRequest, PublishStreamResponse]) error
 	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
 	// sent as soon as the subscription is established. A slow subscriber reads at its own pace; only if it stops

@@ -18,6 +18,8 @@ export class StreamEnded extends Error {}
 export class Attempt {
   private readonly controller = new AbortController();
   readonly signal: AbortSignal = this.controller.signal;
+  /** The stream's response headers, once they have arrived. */
+  headers: Headers | undefined;
   private readonly began = performance.now();
   private timer: ReturnType<typeof setTimeout> | undefined;
   readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
@@ -66,6 +68,7 @@ export class Attempt {
     const response = await this.run(() =>
       this.node.transport.stream(method, this.signal, undefined, headers, requests),
     );
+    this.headers = response.header;
     const frames = response.message[Symbol.asyncIterator]();
     return async () => {
       const frame = await this.run(() => frames.next());

@@ -33,6 +33,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   // Encode the request here, because an encoding error inside the transport would look like an outage.
   const bytes = toBinary(method.input, create(method.input, request)).length;
   const retries = new Retries(nodes, pollMillis);
+  let isInDoubt = false;
   for (;;) {
     const node = nodes.current;
     const attempt = new Attempt(nodes, node, method, signal);
@@ -58,7 +59,8 @@ export async function call<I extends DescMessage, O extends DescMessage>(
     if (final && failure.mayHaveHappened) {
       throw failure;
     }
-    await retries.wait(failure, signal);
+    isInDoubt ||= method.name === Broker.method.publish.name && failure.mayHaveHappened;
+    await retries.wait(isInDoubt ? failure.inDoubt() : failure, signal);
   }
 }
 

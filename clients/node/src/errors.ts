@@ -2,6 +2,11 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorInfoSchema, RetryInfoSchema } from "./contract/google/rpc/error_details_pb.js";
 import type { Status } from "./contract/google/rpc/status_pb.js";
 
+const TOKEN_PAUSE_MILLIS = 250;
+
+/** Marks a call that was not sent, and can be retried, because the token provider has thrown. */
+export class TokenError extends Error {}
+
 /** A failed call: a node rejected it, or no node responded in time. */
 export class BrokerError extends Error {
   override readonly name = "BrokerError";
@@ -19,6 +24,8 @@ export class BrokerError extends Error {
 
   /** The gRPC status code. */
   readonly code: Code;
+  private readonly isTokenFailure: boolean;
+  private isInDoubt = false;
 
   constructor(
     /** The address of the node that was called last. */
@@ -33,8 +40,10 @@ export class BrokerError extends Error {
     this.code = cause.code;
     this.reason = reason;
     this.metadata = info?.metadata ?? {};
-    this.retryAfterMillis =
-      Number(retry?.retryDelay?.seconds ?? 0n) * 1000 + (retry?.retryDelay?.nanos ?? 0) / 1e6;
+    this.isTokenFailure = cause.cause instanceof TokenError;
+    this.retryAfterMillis = this.isTokenFailure
+      ? TOKEN_PAUSE_MILLIS
+      : Number(retry?.retryDelay?.seconds ?? 0n) * 1000 + (retry?.retryDelay?.nanos ?? 0) / 1e6;
   }
 
   /**
@@ -44,6 +53,7 @@ export class BrokerError extends Error {
   static of(error: ConnectError, node: string): BrokerError {
     const refused =
       error.metadata.has("grpc-status") ||
+      error.cause instanceof TokenError ||
       error.code === Code.Unauthenticated ||
       error.code === Code.PermissionDenied;
     return new BrokerError(
@@ -82,9 +92,22 @@ export class BrokerError extends Error {
     return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);
   }
 
-  /** Whether the message may have been published despite the error. */
+  /**
+   * Returns this error for a message that an earlier attempt may have stored.
+   * @internal
+   */
+  inDoubt(): BrokerError {
+    if (this.mayHaveHappened) {
+      return this;
+    }
+    const copy = this.withPrefix("an earlier attempt may have stored the message: ");
+    copy.isInDoubt = true;
+    return copy;
+  }
+
+  /** Whether any attempt may have published the message despite the error. */
   get mayHaveHappened(): boolean {
-    return this.isOutage;
+    return this.isInDoubt || this.isOutage || [Code.Internal, Code.Unknown].includes(this.code);
   }
 
   /**
@@ -93,7 +116,7 @@ export class BrokerError extends Error {
    */
   get isOutage(): boolean {
     return (
-      this.code === Code.Unavailable ||
+      (this.code === Code.Unavailable && !this.isTokenFailure) ||
       this.code === Code.DeadlineExceeded ||
       this.code === Code.Canceled
     );
@@ -101,7 +124,11 @@ export class BrokerError extends Error {
 
   /** Whether the error is temporary, so that a retry may succeed. */
   get isTransient(): boolean {
-    return this.isOutage || (this.code === Code.ResourceExhausted && this.retryAfterMillis > 0);
+    return (
+      this.isOutage ||
+      this.isTokenFailure ||
+      (this.code === Code.ResourceExhausted && this.retryAfterMillis > 0)
+    );
   }
 }
 

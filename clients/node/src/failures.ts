@@ -1,7 +1,7 @@
 import type { BrokerError } from "./errors.js";
 
 interface Tally {
-  readonly first: BrokerError;
+  first: BrokerError;
   count: number;
 }
 
@@ -33,6 +33,9 @@ export class UnreadFailures {
       if (!receipt.isRead) {
         receipt.tally = this.tally = this.tally?.count ? this.tally : { first, count: 0 };
         receipt.tally.count++;
+        if (first.mayHaveHappened) {
+          receipt.tally.first = receipt.tally.first.inDoubt();
+        }
       }
     });
   }

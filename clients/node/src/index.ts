@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
@@ -41,13 +42,16 @@ export type { SubjectSettings } from "./subjects.js";
 export type { Groups, Publisher, ReceivedMessage, Retention, Subjects };
 
 /**
- * TLS settings, given as the contents of PEM files. Without `ca`, the client trusts the default CAs
- * of Node.js.
+ * TLS settings, given as the contents of PEM files or as their paths. Files are read for each new
+ * connection, so they can be rotated. Without a CA, the client trusts the default CAs of Node.js.
  */
 export interface Tls {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  readonly caFile?: string;
+  readonly certFile?: string;
+  readonly keyFile?: string;
 }
 
 /** A client for a RaftBroker cluster in Node.js. */
@@ -60,6 +64,7 @@ export class Client extends CommonClient {
   /** @param addresses host:port of each node */
   constructor(addresses: readonly string[], options: ClientOptions & { readonly tls?: Tls } = {}) {
     super(addresses, options, (address, interceptors) => node(address, interceptors, options.tls));
+    void { ...readingFiles({ ...options.tls }) }; // fails now if a path is wrong
   }
 
   async publish(
@@ -130,6 +135,17 @@ class Sessions extends Http2SessionManager {
 
 function reportedByCalls(): void {}
 
+/** Adds getters that read the TLS files whenever Node.js uses the options to connect. */
+function readingFiles<Options extends Tls>(options: Options): Options {
+  for (const name of ["ca", "cert", "key"] as const) {
+    const path = options[`${name}File`];
+    if (path !== undefined) {
+      Object.defineProperty(options, name, { enumerable: true, get: () => readFileSync(path) });
+    }
+  }
+  return options;
+}
+
 function node(
   address: string,
   interceptors: Interceptor[],
@@ -140,7 +156,7 @@ function node(
     throw new TypeError(`"${address}" is not HOST:PORT; pass each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
-  const session = new Sessions(baseUrl, KEEPALIVE, { ...MEMORY, ...tls, lookup });
+  const session = new Sessions(baseUrl, KEEPALIVE, readingFiles({ ...MEMORY, ...tls, lookup }));
   return {
     address,
     transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),

@@ -1,4 +1,5 @@
-import type { Interceptor, Transport } from "@connectrpc/connect";
+import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
+import { TokenError } from "./errors.js";
 import type { ClientEvent, ClientOptions } from "./options.js";
 
 /** A node and its connection. This interface hides the differences between Node.js and browsers. */
@@ -47,7 +48,7 @@ export class Nodes {
   closed = false;
   /** The nodes in failover order. A failed node moves to the end. */
   private nodes: readonly Node[];
-  private leader: Node | undefined;
+  private preferred: Node | undefined;
   private readonly calls = new Set<Call>();
   /** When the connection to each address was last replaced. */
   private readonly renewedAt = new Map<string, number>();
@@ -84,9 +85,14 @@ export class Nodes {
     return this.nodes[0]!;
   }
 
-  /** The leader if it is known, otherwise the current node. */
+  /** The preferred node, which is usually the leader, or else the current node. */
   get toPublishAt(): Node {
-    return this.leader ?? this.current;
+    return this.preferred ?? this.current;
+  }
+
+  /** Routes publishes to a configured address until it fails. */
+  prefer(address: string): void {
+    this.preferred = this.nodes.find((node) => node.address === address);
   }
 
   /**
@@ -99,7 +105,7 @@ export class Nodes {
     if (this.closed || !node?.isConnected()) {
       return false;
     }
-    this.leader = node;
+    this.preferred = node;
     return true;
   }
 
@@ -109,7 +115,8 @@ export class Nodes {
       return;
     }
     this.answered ||= event.error?.reason !== "";
-    if (event.error?.isOutage) {
+    // A new certificate needs a new connection.
+    if (event.error?.isOutage || event.error?.code === Code.Unauthenticated) {
       this.leave(node);
     }
     // Run the observer in a microtask, so that an exception in it cannot fail the call.
@@ -124,8 +131,8 @@ export class Nodes {
     if (this.closed || !this.nodes.includes(node)) {
       return; // another call has already replaced the node
     }
-    if (node === this.leader) {
-      this.leader = undefined;
+    if (node === this.preferred) {
+      this.preferred = undefined;
     }
     const now = performance.now();
     const due = now - (this.renewedAt.get(node.address) ?? -Infinity) >= SHORTEST_LIFE_MILLIS;
@@ -161,7 +168,12 @@ export class Nodes {
 
 function bearer(token: () => string | Promise<string>): Interceptor {
   return (next) => async (request) => {
-    request.header.set("authorization", `Bearer ${await token()}`);
+    try {
+      request.header.set("authorization", `Bearer ${await token()}`);
+    } catch (cause) {
+      const failure = new TokenError(`the token provider failed: ${cause}`, { cause });
+      throw new ConnectError(failure.message, Code.Unavailable, {}, [], failure);
+    }
     return next(request);
   };
 }

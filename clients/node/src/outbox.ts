@@ -3,12 +3,17 @@ import type { PublishRequest, PublishResult } from "./contract/broker_pb.js";
 import { BrokerError } from "./errors.js";
 import { numberOf } from "./message.js";
 import { FIRST_PAUSE_MILLIS } from "./retries.js";
+import { INITIAL_BYTES, SlowStart } from "./slowstart.js";
 
 /** Limits the total message size per frame. A larger message gets its own frame. */
 const FRAME_BYTES = 512 << 10;
 
 /** Limits the subjects that a frame resumes without having messages for them. */
 const FRAME_RESUMPTIONS = 100;
+
+/** A message above this size fails once it has broken `MAX_BROKEN_STREAMS` streams. */
+const SUSPECT_BYTES = 64 << 10;
+const MAX_BROKEN_STREAMS = 4;
 
 const FOREVER = 2 ** 31 - 1;
 
@@ -26,6 +31,8 @@ export interface Pending {
   retryFailed?: boolean;
   /** The number of attempts that may have published the message. */
   doubts: number;
+  /** The number of streams that broke although they began with this message. */
+  brokenStreams: number;
 }
 
 export interface Frame {
@@ -70,6 +77,7 @@ export class Outbox {
   /** Whether the messages are `Client.publish` calls, which never outlive their timeout. */
   holdsCalls = false;
   private added = 0;
+  private lastStored = -1;
   private unsent: Pending[] = [];
   private readonly paused = new Map<string, Pause>();
   /** When to retry each exceeded quota. A quota's subjects share this time. */
@@ -83,19 +91,47 @@ export class Outbox {
   private readonly resumed = new Set<string>();
   private sent = 0;
   private answered = 0;
-  private retryBytes = 0;
+  private slowStart = new SlowStart();
+  /** The message that may have broken the stream. */
+  private suspect: Pending | undefined;
+  hasStored = false;
 
-  /** Queues all unfinished messages for a new stream. */
+  /**
+   * Queues all unfinished messages for a new stream. The interrupted subjects go last, so that
+   * subjects take turns. The suspect goes first, to show whether it can pass.
+   */
   rewind(): void {
-    [this.inFlight, this.inFlightBySubject, this.resumed].forEach((state) => state.clear());
-    this.sent = this.answered = this.retryBytes = 0;
+    const { suspect } = this;
+    const isRequeued = ({ subject }: Pending) =>
+      this.inFlightBySubject.has(subject) || this.paused.has(subject);
+    const goesFirst = ({ subject, order }: Pending) =>
+      subject === suspect?.subject && order <= suspect.order;
     this.paused.forEach((pause) => (pause.held = []));
-    this.unsent = [...this.pending].filter((message) => !this.hold(message));
+    const interrupted = [...this.pending].filter((each) => isRequeued(each) && !this.hold(each));
+    this.unsent = [
+      ...interrupted.filter(goesFirst),
+      ...this.unsent.filter((message) => message.content && !isRequeued(message)),
+      ...interrupted.filter((message) => !goesFirst(message)),
+    ];
+    [this.inFlight, this.inFlightBySubject, this.resumed].forEach((state) => state.clear());
+    this.sent = this.answered = 0;
+    this.slowStart = new SlowStart(this.slowStart.limit);
+    this.suspect = undefined;
+    this.hasStored = false;
   }
 
   add(request: PublishRequest, bytes: number, giveUpAt: number, onFinish: OnFinish): Pending {
     const [content, subject, order] = [{ request, onFinish }, request.subject, this.added++];
-    const message = { content, subject, order, bytes, giveUpAt, frameBytes: 0, doubts: 0 };
+    const message = {
+      content,
+      subject,
+      order,
+      bytes,
+      giveUpAt,
+      frameBytes: 0,
+      doubts: 0,
+      brokenStreams: 0,
+    };
     this.pending.add(message);
     this.unsent.push(message);
     return message;
@@ -104,7 +140,9 @@ export class Outbox {
   /** Completes a message unless it is already finished. The message is not sent afterwards. */
   finish(message: Pending, result: number | BrokerError): void {
     this.pending.delete(message);
-    message.content?.onFinish(result);
+    message.content?.onFinish(
+      typeof result === "number" || message.doubts === 0 ? result : result.inDoubt(),
+    );
     message.content = undefined;
   }
 
@@ -119,22 +157,40 @@ export class Outbox {
     }
   }
 
-  /** Fails overdue messages with the last failure, unless that would hide that they may have been published. */
-  expire(now: number, node: string): void {
+  /** Fails the matching messages that time out by the given time, with their last temporary failure. */
+  expire(by: number, node: string, matches = (_: Pending) => true): void {
     for (const message of this.pending) {
-      if (now < message.giveUpAt) {
+      if (by < message.giveUpAt) {
         return;
       }
-      let { failure } = this.paused.get(message.subject) ?? this;
-      if (!(failure?.isOutage || (failure?.isTransient && message.doubts === 0))) {
-        failure = BrokerError.local(node, Code.DeadlineExceeded, "request timed out");
+      if (matches(message)) {
+        const { failure } = this.paused.get(message.subject) ?? this;
+        this.finish(
+          message,
+          failure?.isTransient
+            ? failure
+            : BrokerError.local(node, Code.DeadlineExceeded, "request timed out"),
+        );
       }
-      this.finish(message, failure);
     }
+  }
+
+  /**
+   * Makes paused messages time out early. A bulk load keeps those that no later message has
+   * overtaken, because they may be waiting for the whole cluster.
+   */
+  shed(by: number, node: string): void {
+    this.expire(
+      by,
+      node,
+      ({ subject, order }) =>
+        this.paused.has(subject) && (this.holdsCalls || order < this.lastStored),
+    );
   }
 
   /** Returns the next frame, whose size is 0 if there is nothing to send. */
   nextFrame(now: number): Frame {
+    this.slowStart.onTick(now);
     const frame: Frame = { messages: [], resumedSubjects: [], maxWaitMillis: FOREVER, bytes: 0 };
     for (const [subject, pause] of this.mayRetry ? this.due(now) : []) {
       if (!this.inFlightBySubject.has(subject) && this.mayRetry) {
@@ -168,7 +224,7 @@ export class Outbox {
 
   /** Only one frame's worth of rejected messages may be in flight, because they may be rejected again. */
   private get mayRetry(): boolean {
-    return this.retryBytes < FRAME_BYTES;
+    return this.slowStart.retryBytes < FRAME_BYTES;
   }
 
   /** Resends rejected messages. The pause ends with the last rejected message. */
@@ -195,7 +251,8 @@ export class Outbox {
     if (message.content === undefined) {
       return true;
     }
-    if (frame.bytes > 0 && frame.bytes + message.bytes > this.frameLimit) {
+    const isFull = frame.bytes > 0 && frame.bytes + message.bytes > this.frameLimit;
+    if (isFull || !this.slowStart.trySend(message)) {
       return false;
     }
     frame.messages.push(message.content.request);
@@ -213,10 +270,9 @@ export class Outbox {
     }
   }
 
-  private count({ subject, wasRejected, bytes }: Pending, change: 1 | -1): void {
+  private count({ subject }: Pending, change: 1 | -1): void {
     const count = (this.inFlightBySubject.get(subject) ?? 0) + change;
     count > 0 ? this.inFlightBySubject.set(subject, count) : this.inFlightBySubject.delete(subject);
-    this.retryBytes += wasRejected ? change * bytes : 0;
   }
 
   settle(result: PublishResult, failure: BrokerError | undefined, now: number): void {
@@ -225,6 +281,13 @@ export class Outbox {
     const message = this.inFlight.get(sequence)!;
     this.inFlight.delete(sequence);
     this.count(message, -1);
+    this.slowStart.onResult(message, now);
+    if (failure) {
+      message.doubts -= failure.mayHaveHappened ? 0 : 1;
+    } else {
+      this.hasStored = true;
+      this.lastStored = Math.max(this.lastStored, message.order);
+    }
     if (failure?.isOutage || failure?.code === Code.ResourceExhausted) {
       const pause = this.paused.get(message.subject) ?? { held: [], until: 0, quota: "" };
       this.paused.set(message.subject, pause);
@@ -238,32 +301,51 @@ export class Outbox {
         pause.held.push(message);
         message.retryFailed = !!message.wasRejected;
         message.wasRejected = true;
-        message.doubts -= failure.isOutage ? 0 : 1;
         return;
       }
     }
     this.finish(message, failure ?? numberOf(result.id));
   }
 
-  /**
-   * Applies the failure of a stream. An accepted stream is retried after any failure, because its
-   * credential may have been replaced since.
-   */
-  blame(failure: BrokerError, accepted: boolean): void {
+  /** Handles an error that ended the stream because of one frame. Returns false for other errors. */
+  rejectFrame(failure: BrokerError): boolean {
+    const [first] = this.inFlight.values();
+    if (!first || (failure.code !== Code.InvalidArgument && failure.reason !== "BODY_TOO_LARGE")) {
+      return false;
+    }
+    // A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
+    this.inFlight.forEach((message) => message.doubts--);
+    this.frameLimit = first.frameBytes / 2;
+    if (first.frameBytes === first.bytes) {
+      this.frameLimit = FRAME_BYTES;
+      this.finish(first, failure);
+    }
+    return true;
+  }
+
+  /** Makes the next stream start slowly, and looks for a message that is too large for a proxy. */
+  onBroken(failure: BrokerError, accepted: boolean): void {
     this.failure = failure;
-    const { code, reason } = failure;
-    const [suspect] = this.inFlight.values();
-    if (failure.isTransient) {
-      this.inFlight.forEach((message) => (message.doubts -= failure.isOutage ? 0 : 1));
-    } else if (suspect && (code === Code.InvalidArgument || reason === "BODY_TOO_LARGE")) {
-      // A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
-      this.frameLimit = suspect.frameBytes / 2;
-      if (suspect.frameBytes === suspect.bytes) {
-        this.frameLimit = FRAME_BYTES;
-        this.finish(suspect, failure);
-      }
-    } else if (!accepted) {
-      this.failAll(failure);
+    this.slowStart.limit = INITIAL_BYTES;
+    if (!accepted && !failure.mayHaveHappened) {
+      this.inFlight.forEach((message) => message.doubts--);
+    }
+    if (
+      !accepted ||
+      !failure.isOutage ||
+      failure.reason ||
+      failure.code === Code.DeadlineExceeded
+    ) {
+      return;
+    }
+    const suspect = (this.suspect = [...this.inFlight.values()].find(
+      ({ bytes, content, wasRejected }) => bytes > SUSPECT_BYTES && content && !wasRejected,
+    ));
+    if (suspect && !this.hasStored && ++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
+      const text =
+        `every stream broke while sending this message of ${suspect.bytes} bytes; ` +
+        "a proxy probably limits the request size, such as nginx with client_max_body_size";
+      this.finish(suspect, BrokerError.local(failure.node, Code.ResourceExhausted, text));
     }
   }
 }

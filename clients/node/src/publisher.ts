@@ -1,6 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
-import { Attempt } from "./attempt.js";
+import { Attempt, StreamEnded } from "./attempt.js";
 import {
   Broker,
   type PublishRequest,
@@ -36,8 +36,18 @@ const TICK_MILLIS = 20;
 /** Limits how often an unavailable shard makes a publisher try another node. */
 const FAILOVER_INTERVAL_MILLIS = 2_000;
 
-/** Applies instead while the node stores other messages, which a frozen next node would delay. */
+/** Applies instead while the node stores other messages, which a switch would resend. */
 const SERVED_FAILOVER_INTERVAL_MILLIS = 15_000;
+
+const PROBE_MILLIS = 2_000;
+
+/** How long after a node's silence a broken stream returns to its own node first. */
+const SILENCE_MEMORY_MILLIS = 60_000;
+
+/** While memory is short, paused messages fail after this share of the timeout. */
+const STALLED_SHARE = 1 / 6;
+
+const RESULTS_HEADER = "publish-results";
 
 /**
  * To switch to the leader without resending, a publisher stops sending until all results have
@@ -76,9 +86,12 @@ export class Publisher {
   private ticker: ReturnType<typeof setTimeout> | undefined;
   private failedOverAt = -Infinity;
   private storedAt = -Infinity;
+  private silentAt = -Infinity;
   private waitsUntil = -Infinity;
-  /** Whether the current stream has received a response. */
+  /** Whether a node has accepted the current stream. */
   private accepted = false;
+  /** Whether a probe has ended the current stream. */
+  private moves = false;
   private running = false;
   private closing = false;
   private closed = false;
@@ -89,6 +102,7 @@ export class Publisher {
    * time.
    */
   private takenBytes = 0;
+  private isBlocked = false;
   private turn = Promise.resolve();
   private onFreed = () => {};
 
@@ -177,7 +191,9 @@ export class Publisher {
   private take(bytes: number): Promise<void> {
     this.turn = this.turn.then(async () => {
       while (this.takenBytes + bytes > WINDOW_BYTES) {
+        this.isBlocked = bytes < WINDOW_BYTES; // a flush takes the whole window
         await new Promise<void>((resolve) => (this.onFreed = resolve));
+        this.isBlocked = false;
       }
       this.takenBytes += bytes;
     });
@@ -217,12 +233,17 @@ export class Publisher {
   private notify(): void {
     if (this.outbox.pending.size > 0) {
       this.wake();
-      this.ticker ??= setTimeout(() => {
-        this.outbox.expire(performance.now(), this.address);
-        this.ticker = undefined;
-        this.notify();
-      }, TICK_MILLIS);
+      this.ticker ??= setTimeout(() => this.tick(performance.now()), TICK_MILLIS);
     }
+  }
+
+  private tick(now: number): void {
+    this.outbox.expire(now, this.address);
+    if (this.isBlocked || this.takenBytes > 0.75 * BACKLOG_BYTES) {
+      this.outbox.shed(now + (1 - STALLED_SHARE) * this.nodes.timeoutMillis, this.address);
+    }
+    this.ticker = undefined;
+    this.notify();
   }
 
   /** Keeps reopening the stream while there are messages to send. */
@@ -232,27 +253,55 @@ export class Publisher {
     while (this.outbox.pending.size > 0) {
       const began = performance.now();
       const failure = await this.stream();
-      if (failure === undefined) {
-        continue;
-      }
-      if (
-        this.nodes.answered &&
-        performance.now() - began > LONGEST_PAUSE_MILLIS &&
-        failure.code !== Code.DeadlineExceeded
-      ) {
-        // Reset the backoff, because the stream stayed open for longer than the maximum retry
-        // delay.
-        this.retries = new Retries(this.nodes);
-      }
-      const millis = this.retries.pauseAfter(failure);
-      if (this.retries.shouldFailFast) {
-        this.outbox.failAll(failure);
-      } else {
-        this.outbox.blame(failure, this.accepted);
-        await pause(millis);
+      if (failure && !this.outbox.rejectFrame(failure)) {
+        await pause(this.onBroken(failure, began));
       }
     }
     this.running = false;
+  }
+
+  /** Handles a broken stream, and returns how long to wait before the next stream. */
+  private onBroken(failure: BrokerError, began: number): number {
+    const now = performance.now();
+    if (failure.code === Code.DeadlineExceeded) {
+      this.silentAt = now;
+    } else if (this.outbox.hasStored || (this.accepted && now - began > LONGEST_PAUSE_MILLIS)) {
+      this.retries = new Retries(this.nodes); // this is a new outage
+      if (now - this.silentAt < SILENCE_MEMORY_MILLIS) {
+        this.nodes.prefer(this.address);
+      }
+    }
+    this.outbox.onBroken(failure, this.accepted);
+    const millis = this.retries.pauseAfter(failure);
+    if ((this.retries.mayRetry(failure) || this.outbox.hasStored) && !this.retries.shouldFailFast) {
+      return millis;
+    }
+    this.outbox.failAll(failure);
+    this.retries = new Retries(this.nodes);
+    return 0;
+  }
+
+  /**
+   * Opens an empty stream to the next node, and moves there only if it responds, because a frozen
+   * node would delay the other shards' messages.
+   */
+  private async probe(from: Attempt): Promise<void> {
+    const method = Broker.method.publishStream;
+    const probe = new Attempt(this.nodes, this.nodes.current, method, from.signal);
+    probe.limit(PROBE_MILLIS);
+    const outcome = await probe
+      .open(method, (async function* () {})())
+      .then((next) => next())
+      .catch((cause: unknown) => cause);
+    probe.end();
+    if (outcome instanceof StreamEnded && !from.signal.aborted) {
+      this.nodes.prefer(probe.node.address);
+      this.moves = true;
+      from.cancel();
+    } else {
+      this.silentAt = performance.now();
+      this.nodes.leave(probe.node);
+    }
   }
 
   /**
@@ -265,12 +314,13 @@ export class Publisher {
     try {
       this.outbox.rewind();
       this.largestBytes = 0;
-      this.accepted = false;
+      this.accepted = this.moves = false;
       this.waitsUntil = -Infinity;
       this.watch(true);
       await attempt.run(() => attempt.node.connect()); // until then, messages can be withdrawn
-      const headers = { "publish-results": "unordered" };
+      const headers = { [RESULTS_HEADER]: "unordered" };
       const next = await attempt.open(method, this.frames(attempt.signal), headers);
+      this.accepted = !!attempt.headers?.has(RESULTS_HEADER);
       while (!this.settle(await next(), attempt)) {
         this.watch();
         this.notify();
@@ -278,7 +328,7 @@ export class Publisher {
       return undefined;
     } catch (cause) {
       const isIdle = this.outbox.pending.size === 0 && !attempt.signal.aborted;
-      return this.closed || isIdle ? undefined : attempt.failed(cause);
+      return this.closed || this.moves || isIdle ? undefined : attempt.failed(cause);
     } finally {
       attempt.end();
       this.wake();
@@ -316,7 +366,7 @@ export class Publisher {
     this.attempt?.limit(owesAnswer ? Math.min(millis, this.nodes.timeoutMillis) : undefined);
   }
 
-  /** Applies a response, and returns whether to continue on another node. */
+  /** Applies a response, and returns whether to continue on the leader. */
   private settle({ results, leader, throttled }: PublishStreamResponse, attempt: Attempt): boolean {
     attempt.report(results.length);
     this.retries.timeouts = 0;
@@ -342,11 +392,15 @@ export class Publisher {
     if (outage ?? rejection) {
       attempt.report(0, outage ?? rejection);
     }
+    if (outage) {
+      this.nodes.prefer(this.address);
+      void this.probe(attempt);
+    }
     const follows = leader !== this.address && this.nodes.follow(leader);
     if (follows && now - this.waitsUntil >= LEADER_WAIT_INTERVAL_MILLIS) {
       this.waitsUntil = now + LEADER_WAIT_MILLIS;
     }
-    return outage !== undefined || (follows && this.outbox.inFlight.size === 0);
+    return follows && this.outbox.inFlight.size === 0;
   }
 
   private mayFailOver(now: number): boolean {

@@ -14,7 +14,7 @@ import { Worker } from "./worker.js";
  * Settle calls.
  */
 export class ReceiveWorker extends Worker {
-  protected readonly method = Broker.method.receive;
+  protected readonly method: typeof Broker.method.receive = Broker.method.receive;
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     // Use a separate attempt for the stream. The Receive RPC does not support draining, so a

@@ -25,6 +25,8 @@ export class Retries {
   private pauseMillis = FIRST_PAUSE_MILLIS;
   /** The number of attempts that could not reach a node. */
   private absences = 0;
+  /** The number of attempts whose credential was rejected. */
+  private denials = 0;
   private readonly began = performance.now();
 
   constructor(
@@ -54,14 +56,23 @@ export class Retries {
   async wait(failure: BrokerError, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     const millis = this.pauseAfter(failure);
-    if (!failure.isTransient || this.shouldFailFast || millis >= this.leftMillis) {
+    if (!this.mayRetry(failure) || this.shouldFailFast || millis >= this.leftMillis) {
       throw failure;
     }
     await pause(millis, signal);
   }
 
+  /**
+   * Returns whether a failure that `pauseAfter` has counted is temporary. A rejected credential is
+   * retried once, because it may have been replaced since it was read.
+   */
+  mayRetry(failure: BrokerError): boolean {
+    return failure.isTransient || (failure.code === Code.Unauthenticated && this.denials === 1);
+  }
+
   /** Returns how many milliseconds to wait. Jitter prevents many clients from retrying simultaneously. */
   pauseAfter(failure: BrokerError): number {
+    this.denials += failure.code === Code.Unauthenticated ? 1 : 0;
     if (!failure.isOutage) {
       return failure.retryAfterMillis * (1 + Math.random() / 4);
     }

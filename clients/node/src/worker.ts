@@ -177,12 +177,15 @@ export abstract class Worker {
         this.changed();
       }
       let millis = retries.pauseAfter(failure);
-      if (!failure.isTransient) {
+      if (!retries.mayRetry(failure)) {
+        if (FATAL.includes(failure.code)) {
+          throw failure;
+        }
         this.nodes.leave(attempt.node);
         millis = LONGEST_PAUSE_MILLIS;
       }
       const late = !accepted && millis >= retries.leftMillis;
-      if (FATAL.includes(failure.code) || retries.shouldFailFast || late) {
+      if (retries.shouldFailFast || late) {
         throw failure;
       }
       if (this.batches.isUrgent(performance.now())) {

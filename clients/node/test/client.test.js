@@ -41,7 +41,7 @@ for (const [token, code, failures] of [
     const client = await connect(t, {
       async *publishStream(requests) {
         for await (const { messages } of requests) {
-          if (frames++ === 0) {
+          if (frames++ === 0 || token === "invalid") {
             if (token !== "invalid") {
               yield { results: [{ id: 1n }] };
             }

@@ -4,6 +4,7 @@ event."""
 from __future__ import annotations
 
 import asyncio
+import copy
 import gc
 import os
 import threading
@@ -14,6 +15,7 @@ from typing import TypeVar
 from weakref import WeakSet
 
 from raftbroker.client import Client
+from raftbroker.errors import BrokerError
 from raftbroker.fork import is_grpc_running, require_grpc
 from raftbroker.greenlets import require_native_threads
 
@@ -63,7 +65,12 @@ class Background:
         """Runs the work on the loop, and returns its result."""
 
         async def run() -> _Result:
-            return await work()
+            try:
+                return await work()
+            except BrokerError as error:
+                # Its traceback holds gRPC objects, which prevent a fork for as long as the caller keeps the error.
+                detached = copy.copy(error)
+            raise detached
 
         self.require_other_thread()
         require_native_threads()

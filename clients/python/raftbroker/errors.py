@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import re
 from collections.abc import Mapping
 
@@ -15,9 +16,12 @@ _OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc
 WRITE_FAILED = "Internal error from Core"
 """The message that replaces a call's real status if the call ends during a write."""
 
-# Matches the INTERNAL errors that indicate an outage: the connection broke while a message was being written, or a
-# proxy reset the stream after its upstream node failed.
-_BROKEN = re.compile(f"^{WRITE_FAILED}|RST_STREAM")
+# Matches the errors after which a new stream can succeed: the connection broke while a message was being written, or a
+# proxy ended the stream, because its upstream node failed or the stream exceeded its request size limit.
+_BROKEN = re.compile(f"^{WRITE_FAILED}|RST_STREAM|http2 header with status: 413")
+
+_TOKEN_FAILED = "the token provider failed"
+_TOKEN_PAUSE = 0.25
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -47,6 +51,7 @@ class BrokerError(Exception):
         self.reason = ""
         self.metadata = {}
         self.retry_after = 0.0
+        self._is_in_doubt = False
         self._read(Status.FromString(details))
         kind = f"{code.name} {self.reason}".strip()
         super().__init__(f"{node}: {kind}: {message}")
@@ -60,13 +65,27 @@ class BrokerError(Exception):
         trailers = dict(iter(error.trailing_metadata()))  # older versions only resemble a mapping
         details = trailers.get("grpc-status-details-bin", b"")
         message = error.details() or "no description"
-        broken = error.code() is grpc.StatusCode.INTERNAL and _BROKEN.search(message)
+        broken = error.code() in (grpc.StatusCode.INTERNAL, grpc.StatusCode.UNKNOWN) and _BROKEN.search(message)
         return cls(node, grpc.StatusCode.UNAVAILABLE if broken else error.code(), message, details)
 
     @classmethod
     def refusal(cls, status: Status, node: str) -> BrokerError:
         """Converts the error for a single rejected message on a stream."""
         return cls(node, _CODES[status.code], status.message, status.SerializeToString())
+
+    @classmethod
+    def _of_token_provider(cls, cause: Exception, node: str) -> BrokerError:
+        failure = cls(node, grpc.StatusCode.UNAVAILABLE, f"{_TOKEN_FAILED}: {cause}")
+        failure.retry_after = _TOKEN_PAUSE
+        return failure
+
+    def _in_doubt(self) -> BrokerError:
+        """Returns this error for a message that an earlier attempt may have stored."""
+        if self.may_have_happened:
+            return self
+        failure = copy.copy(self)
+        failure._is_in_doubt, failure.args = True, (f"{self}; an earlier attempt may have stored the message",)
+        return failure
 
     def _read(self, status: Status) -> None:
         for detail in status.details:
@@ -84,15 +103,15 @@ class BrokerError(Exception):
 
     @property
     def may_have_happened(self) -> bool:
-        """Whether the message may have been published despite the error."""
-        return self.is_outage
+        """Whether any attempt may have published the message despite the error."""
+        return self._is_in_doubt or self.is_outage or self.code in (grpc.StatusCode.INTERNAL, grpc.StatusCode.UNKNOWN)
 
     @property
     def is_outage(self) -> bool:
         """Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed."""
-        return self.code in _OUTAGES
+        return self.code in _OUTAGES and not self.message.startswith(_TOKEN_FAILED)
 
     @property
     def is_transient(self) -> bool:
         """Whether the error is temporary, so that a retry may succeed."""
-        return self.is_outage or (self.code is grpc.StatusCode.RESOURCE_EXHAUSTED and self.retry_after > 0)
+        return self.code in _OUTAGES or (self.code is grpc.StatusCode.RESOURCE_EXHAUSTED and self.retry_after > 0)

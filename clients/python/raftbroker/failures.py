@@ -10,6 +10,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
+from raftbroker.errors import BrokerError
+
 # Reentrant, because a signal handler may close a publisher.
 _LOCK = threading.RLock()
 
@@ -44,6 +46,9 @@ class UnreadFailures:
                 if not (self._tally and self._tally.count):
                     self._tally = _Tally(failure)
                 self._tally.count += 1
+                first = self._tally.first
+                if isinstance(first, BrokerError) and isinstance(failure, BrokerError) and failure.may_have_happened:
+                    self._tally.first = first._in_doubt()
                 receipt.tally = self._tally
 
     def report(self) -> None:

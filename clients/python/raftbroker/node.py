@@ -70,7 +70,10 @@ class Node:
         require_grpc()
         if self._channel is None:
             if tls := self._tls:
-                credentials = grpc.ssl_channel_credentials(tls.ca, tls.key, tls.certificate)
+                try:
+                    credentials = grpc.ssl_channel_credentials(*tls._read())
+                except OSError as error:
+                    raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, f"no TLS files: {error}") from error
                 self._channel = grpc.aio.secure_channel(self.address, credentials, options=self._settings)
             else:
                 self._channel = grpc.aio.insecure_channel(self.address, options=self._settings)
@@ -81,6 +84,12 @@ class Node:
     @property
     def broker(self) -> BrokerStub:
         return BrokerStub(self.channel)
+
+    def is_connected(self, *, try_to_connect: bool = False) -> bool:
+        try:
+            return self.channel.get_state(try_to_connect) is grpc.ChannelConnectivity.READY
+        except BrokerError:
+            return False  # the next call reports it
 
     async def disconnect(self) -> None:
         """Closes the connection and cancels its calls. The next call reconnects."""
@@ -102,7 +111,7 @@ class Node:
         try:
             return (("authorization", f"Bearer {self._token()}"),) if self._token else ()
         except Exception as error:
-            raise BrokerError(self.address, grpc.StatusCode.UNAUTHENTICATED, f"no token: {error}") from error
+            raise BrokerError._of_token_provider(error, self.address) from error
 
     @contextmanager
     def attempt(self) -> Iterator[None]:

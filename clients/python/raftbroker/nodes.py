@@ -35,7 +35,7 @@ class Nodes:
         self.closed = False
         # The nodes in failover order. A failed node moves to the end.
         self._nodes = [Node(address, options) for address in addresses]
-        self._leader: Node | None = None
+        self._preferred: Node | None = None
         # All nodes, including replaced nodes that calls are still using.
         self.all = WeakSet(self._nodes)
 
@@ -52,8 +52,12 @@ class Nodes:
 
     @property
     def to_publish_at(self) -> Node:
-        """The leader if it is known, otherwise the current node."""
-        return self._leader or self.current
+        """The preferred node, which is usually the leader, or else the current node."""
+        return self._preferred or self.current
+
+    def prefer(self, address: str) -> None:
+        """Routes publishes to a configured address until it fails."""
+        self._preferred = next(node for node in self._nodes if node.address == address)
 
     def follow(self, address: str) -> bool:
         """Routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores
@@ -62,9 +66,9 @@ class Nodes:
             if node.address == address and not self.closed:
                 # Start connecting if necessary. The client can switch later, when another response repeats the leader
                 # hint.
-                if node.channel.get_state(try_to_connect=True) is not grpc.ChannelConnectivity.READY:
+                if not node.is_connected(try_to_connect=True):
                     return False
-                self._leader = node
+                self._preferred = node
                 return True
         return False
 
@@ -73,7 +77,8 @@ class Nodes:
         if self.closed:
             return
         self.answered |= event.error is None or event.error.reason != ""
-        if event.error and event.error.is_outage:
+        # A new certificate needs a new connection.
+        if event.error and (event.error.is_outage or event.error.code is grpc.StatusCode.UNAUTHENTICATED):
             self.leave(node)
         try:
             if self._observe:
@@ -86,14 +91,14 @@ class Nodes:
         resolve to several nodes, so a new connection may reach a healthy node."""
         if node not in self._nodes:
             return  # Another call has already replaced the node.
-        if node is self._leader:
-            self._leader = None
+        if node is self._preferred:
+            self._preferred = None
         self._nodes.remove(node)
         if time.monotonic() - node.created >= _SHORTEST_LIFE and not self.closed:
             node.retire()
             node = Node(node.address, self.options, any_address=True)
             self.all.add(node)
-            node.channel.get_state()  # creates the channel, because gRPC shuts down whenever it has none
+            node.is_connected()  # creates the channel, because gRPC shuts down whenever it has none
         self._nodes.append(node)
 
     async def close(self) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TypedDict
 
 from raftbroker.contract.broker_pb2 import GroupStatus
@@ -12,14 +13,22 @@ from raftbroker.errors import BrokerError
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Tls:
-    """TLS settings, given as the contents of PEM files."""
+    """TLS settings. Each is the contents of a PEM file, or its path. Files can be rotated: they are read again whenever
+    the client replaces a connection that has failed or was rejected."""
 
-    ca: bytes | None = None
+    ca: bytes | Path | None = None
     """The CA certificates to trust. None uses gRPC's default roots."""
-    certificate: bytes | None = None
+    certificate: bytes | Path | None = None
     """The client's certificate with its chain, if it has one."""
-    key: bytes | None = None
+    key: bytes | Path | None = None
     """The private key of the certificate."""
+
+    def __post_init__(self) -> None:
+        if not all(isinstance(pem, bytes | None) for pem in self._read()):
+            raise TypeError("pass each TLS setting as bytes or as a pathlib.Path")
+
+    def _read(self) -> list[bytes | None]:
+        return [pem.read_bytes() if isinstance(pem, Path) else pem for pem in (self.ca, self.key, self.certificate)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +53,7 @@ class ClientOptions(TypedDict, total=False):
     tls: Tls
     """Encrypts the connections; default: no TLS."""
     token: Callable[[], str]
-    """Returns the bearer token for the next call or stream. It must not block."""
+    """Returns the bearer token for the next call or stream. It must not block. If it raises, the call is retried."""
     inject: Callable[[dict[str, str]], None]
     """Adds headers to each message, in the caller's context. For traces, use opentelemetry.propagate.inject."""
     observe: Callable[[Event], None]

@@ -8,6 +8,7 @@ from collections import Counter, OrderedDict, deque
 from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import dataclass, field
+from itertools import takewhile
 from operator import attrgetter
 
 from grpc import StatusCode
@@ -16,6 +17,7 @@ from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, Publis
 from raftbroker.errors import BrokerError
 from raftbroker.failures import Receipt
 from raftbroker.retries import FIRST_PAUSE
+from raftbroker.slowstart import INITIAL_BYTES, UNLIMITED_BYTES, SlowStart
 
 _FRAME_BYTES = 512 << 10
 """Limits the total message size per frame. A larger message gets its own frame."""
@@ -25,6 +27,14 @@ _MAX_WAIT_MILLIS = 2**31 - 1
 
 _FRAME_RESUMPTIONS = 100
 """Limits the subjects that a frame resumes without having messages for them."""
+
+_SUSPECT_BYTES, _MAX_BROKEN_STREAMS = 64 << 10, 4
+"""A message above this size fails once it has broken this many streams."""
+
+_UNDELIVERABLE = (
+    "every stream broke while sending this message of %d bytes; a proxy probably limits the request size, such as "
+    "nginx with client_max_body_size"
+)
 
 
 @dataclass(slots=True, eq=False)
@@ -40,6 +50,7 @@ class Pending:
     was_rejected: bool = False
     retry_failed: bool = False
     doubts: int = 0  # the attempts that may have published the message
+    broken_streams: int = 0  # the streams that broke although they began with this message
 
 
 @dataclass(slots=True)
@@ -81,17 +92,34 @@ class Outbox:
         self._frame_limit = _FRAME_BYTES
         # Why the previous stream ended, or None if a node has responded since.
         self.failure: BrokerError | None = None
-        self.rewind()
+        self._unsent: deque[Pending] = deque()
+        self._last_stored = -1
+        self._begin_stream(UNLIMITED_BYTES)
 
-    def rewind(self) -> None:
-        """Queues all unfinished messages for a new stream."""
+    def _begin_stream(self, limit: int) -> None:
         self.in_flight: dict[int, Pending] = {}
         self._in_flight_by_subject: Counter[str] = Counter()
         self._resumed: set[str] = set()
-        self._sent = self._answered = self._retry_bytes = 0
+        self._sent = self._answered = 0
+        self._slow_start = SlowStart(limit)
+        self._suspect: Pending | None = None  # may have broken the stream
+        self.has_stored = False
+
+    def rewind(self) -> None:
+        """Queues all unfinished messages for a new stream. The interrupted subjects go last, so that subjects take
+        turns. The suspect goes first, to show whether it can pass."""
+        requeued, suspect = {*self._in_flight_by_subject, *self._paused}, self._suspect
         for pause in self._paused.values():
             pause.held.clear()
-        self._unsent = deque(message for message in self.pending if not self._hold(message))
+        first: list[Pending] = []
+        last: list[Pending] = []
+        for message in self.pending:
+            if message.subject in requeued and not self._hold(message):
+                goes_first = suspect and message.subject == suspect.subject and message.order <= suspect.order
+                (first if goes_first else last).append(message)
+        waiting = [message for message in self._unsent if message in self.pending and message.subject not in requeued]
+        self._unsent = deque(first + waiting + last)
+        self._begin_stream(self._slow_start.limit)
 
     def add(self, message: Pending) -> None:
         self.pending[message] = None
@@ -102,7 +130,9 @@ class Outbox:
         if message.request is not None:
             message.request = None
             del self.pending[message]
-            self._on_finish(message, result)
+            self._on_finish(
+                message, result._in_doubt() if message.doubts and isinstance(result, BrokerError) else result
+            )
 
     def fail_all(self, failure: BrokerError) -> None:
         for message in list(self.pending):
@@ -115,18 +145,28 @@ class Outbox:
                 message.give_up_at = give_up_at
 
     def expire(self, now: float, node: str) -> None:
-        """Fails overdue messages with the last failure, unless that would hide that they may have been published."""
         while (message := next(iter(self.pending), None)) and now >= message.give_up_at:
-            failure = self._paused.get(message.subject, self).failure
-            if not (failure and (failure.is_outage or (failure.is_transient and not message.doubts))):
-                failure = BrokerError(node, StatusCode.DEADLINE_EXCEEDED, "request timed out")
-            self.finish(message, failure)
+            self._time_out(message, node)
+
+    def shed(self, by: float, node: str, *, only_overtaken: bool) -> None:
+        """Fails the paused messages that would time out by the given time. A message that no later message has
+        overtaken may be waiting for the whole cluster."""
+        for message in list(takewhile(lambda message: self._paused and message.give_up_at <= by, self.pending)):
+            if message.subject in self._paused and (not only_overtaken or message.order < self._last_stored):
+                self._time_out(message, node)
+
+    def _time_out(self, message: Pending, node: str) -> None:
+        failure = self._paused.get(message.subject, self).failure
+        if not (failure and failure.is_transient):
+            failure = BrokerError(node, StatusCode.DEADLINE_EXCEEDED, "request timed out")
+        self.finish(message, failure)
 
     def next_frame(self, now: float) -> tuple[PublishStreamRequest, int]:
         """Returns the next frame and its size, which is 0 if there is nothing to send."""
+        self._slow_start.on_tick(now)
         frame = _Frame()
         for subject, pause in self._due(now):
-            if subject not in self._in_flight_by_subject and self._retry_bytes < _FRAME_BYTES:
+            if subject not in self._in_flight_by_subject and self._slow_start.retry_bytes < _FRAME_BYTES:
                 self._resume(subject, pause, frame)
         while self._unsent and (self._hold(self._unsent[0]) or self._put(self._unsent[0], frame)):
             self._unsent.popleft()
@@ -141,7 +181,7 @@ class Outbox:
         return frame.request, frame.size
 
     def _due(self, now: float) -> list[tuple[str, _Pause]]:
-        if self._retry_bytes >= _FRAME_BYTES:
+        if self._slow_start.retry_bytes >= _FRAME_BYTES:
             return []
         due = [(subject, pause) for subject, pause in self._paused.items() if pause.is_over(now, self._quotas)]
         return sorted(due, key=lambda entry: entry[1].rank())
@@ -152,7 +192,7 @@ class Outbox:
         self._resumed.add(subject)
         pause.held = deque(sorted(pause.held, key=attrgetter("order")))
         while pause.held and pause.held[0].was_rejected:
-            if self._retry_bytes >= _FRAME_BYTES or not self._put(pause.held[0], frame):
+            if self._slow_start.retry_bytes >= _FRAME_BYTES or not self._put(pause.held[0], frame):
                 return
             pause.held.popleft()
             self._paused.move_to_end(subject)  # the subjects take turns
@@ -171,6 +211,8 @@ class Outbox:
             return True
         if frame.size and frame.size + message.size > self._frame_limit:
             return False
+        if not self._slow_start.try_send(message.size, message.was_rejected):
+            return False
         frame.request.messages.append(message.request)
         frame.size += message.size
         if message.subject in self._resumed:
@@ -179,7 +221,6 @@ class Outbox:
         self._sent += 1
         self.in_flight[self._sent] = message
         self._in_flight_by_subject[message.subject] += 1
-        self._retry_bytes += message.was_rejected * message.size
         message.doubts += 1
         return True
 
@@ -188,7 +229,11 @@ class Outbox:
         message = self.in_flight.pop(result.sequence or self._answered)  # nodes before 1.3 respond in order
         if left := self._in_flight_by_subject.pop(message.subject) - 1:
             self._in_flight_by_subject[message.subject] = left
-        self._retry_bytes -= message.was_rejected * message.size
+        self._slow_start.on_result(message.size, message.was_rejected, now)
+        if failure:
+            message.doubts -= not failure.may_have_happened
+        else:
+            self.has_stored, self._last_stored = True, max(self._last_stored, message.order)
         if failure and (failure.is_outage or failure.code is StatusCode.RESOURCE_EXHAUSTED):
             pause = self._paused.setdefault(message.subject, _Pause())
             if failure.is_transient:
@@ -198,24 +243,38 @@ class Outbox:
                     self._quotas[pause.quota] = pause.until
                 pause.held.append(message)
                 message.retry_failed, message.was_rejected = message.was_rejected, True
-                message.doubts -= not failure.is_outage
                 return
         self.finish(message, failure or result.id)
 
-    def blame(self, failure: BrokerError, accepted: bool) -> None:
-        """Applies the failure of a stream. An accepted stream is retried after any failure, because its credential may
-        have been replaced since."""
-        self.failure = failure
-        sent = list(self.in_flight.values())
-        if failure.is_transient:
-            for message in sent:
-                message.doubts -= not failure.is_outage
-        elif sent and (failure.code is StatusCode.INVALID_ARGUMENT or failure.reason == "BODY_TOO_LARGE"):
-            # A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
-            suspect = sent[0]
-            self._frame_limit = suspect.frame_size // 2
-            if suspect.frame_size == suspect.size:
-                self._frame_limit = _FRAME_BYTES
-                self.finish(suspect, failure)
-        elif not accepted:
-            self.fail_all(failure)
+    def reject_frame(self, failure: BrokerError) -> bool:
+        """Handles an error that ended the stream because of one frame. Returns False for other errors."""
+        first = next(iter(self.in_flight.values()), None)
+        if not (first and (failure.code is StatusCode.INVALID_ARGUMENT or failure.reason == "BODY_TOO_LARGE")):
+            return False
+        # A node rejects a frame after responding to the earlier frames. Split it until the guilty message is alone.
+        self._mark_in_flight_as_not_stored()
+        self._frame_limit = first.frame_size // 2
+        if first.frame_size == first.size:
+            self._frame_limit = _FRAME_BYTES
+            self.finish(first, failure)
+        return True
+
+    def on_broken(self, failure: BrokerError, accepted: bool) -> None:
+        """Makes the next stream start slowly, and looks for a message that is too large for a proxy."""
+        self.failure, self._slow_start.limit = failure, min(INITIAL_BYTES, self._frame_limit)
+        if not (accepted or failure.may_have_happened):
+            self._mark_in_flight_as_not_stored()
+        if not (accepted and failure.is_outage) or failure.reason or failure.code is StatusCode.DEADLINE_EXCEEDED:
+            return
+        large = (message for message in self.in_flight.values() if message.size > _SUSPECT_BYTES)
+        self._suspect = next((each for each in large if each in self.pending and not each.was_rejected), None)
+        if (suspect := self._suspect) and not self.has_stored:
+            suspect.broken_streams += 1
+            if suspect.broken_streams >= _MAX_BROKEN_STREAMS:
+                self.finish(
+                    suspect, BrokerError(failure.node, StatusCode.RESOURCE_EXHAUSTED, _UNDELIVERABLE % suspect.size)
+                )
+
+    def _mark_in_flight_as_not_stored(self) -> None:
+        for message in self.in_flight.values():
+            message.doubts -= 1

@@ -8,13 +8,14 @@ import math
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
+from contextlib import suppress
 from itertools import count
 from typing import Self, Unpack
 
 import grpc
 
 from raftbroker.contract.broker_pb2 import PublishRequest, PublishStreamRequest, PublishStreamResponse
-from raftbroker.errors import WRITE_FAILED, BrokerError
+from raftbroker.errors import BrokerError
 from raftbroker.failures import Answer, Receipt, UnreadFailures, preserving
 from raftbroker.node import Node
 from raftbroker.nodes import Nodes
@@ -45,7 +46,17 @@ _FAILOVER_INTERVAL = 2.0
 """Limits how often an unavailable shard makes a publisher try another node."""
 
 _SERVED_FAILOVER_INTERVAL = 15.0
-"""Applies instead while the node stores other messages, which a frozen next node would delay."""
+"""Applies instead while the node stores other messages, which a switch would resend."""
+
+_PROBE_TIMEOUT = 2.0
+
+_SILENCE_MEMORY = 60.0
+"""How long after a node's silence a broken stream returns to its own node first."""
+
+_STALLED_SHARE = 1 / 6
+"""While memory is short, paused messages fail after this share of the timeout."""
+
+_RESULTS = ("publish-results", "unordered")
 
 _LEADER_WAIT, _LEADER_WAIT_INTERVAL = 0.5, 10.0
 """To switch to the leader without resending, a publisher stops sending until all results have arrived. These values
@@ -53,6 +64,10 @@ limit how long and how often it waits."""
 
 _CLOSE_WAIT = 0.25
 """Limits how long `close` waits for the node to end an idle stream."""
+
+_CANCEL_WAIT = 0.05
+"""How long an unclosed client keeps `asyncio.run` from closing its loop. gRPC does not report when it has cancelled a
+stream, and logs an error if the loop is gone by then."""
 
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
 
@@ -78,10 +93,12 @@ class Publisher:
         self._closing = self._ticking = False
         # The node of the current or last stream.
         self._address = nodes.current.address
-        self._failed_over_at = self._stored_at = self._waits_until = -math.inf
+        self._failed_over_at = self._stored_at = self._silent_at = self._waits_until = -math.inf
         self._stream: _Stream | None = None
-        # Whether the current stream has received a response.
-        self._accepted = False
+        # Whether a node has accepted the current stream, and whether a probe has found a better node.
+        self._accepted = self._moves = False
+        # The tasks that end with the current stream.
+        self._stream_tasks: set[asyncio.Task[None]] = set()
         self._wake = asyncio.Event()
         # Cancels the current stream if the node does not respond in time.
         self._silence: asyncio.Timeout
@@ -90,6 +107,7 @@ class Publisher:
         self._retries = Retries(nodes)
         # The number of bytes in use in the in-flight window. Only one caller acquires capacity at a time.
         self._taken = 0
+        self._is_blocked = False
         self._turn = asyncio.Lock()
         self._freed = asyncio.Event()
         self._failures = UnreadFailures()
@@ -171,7 +189,11 @@ class Publisher:
         async with self._turn:
             while self._taken + size > _WINDOW_BYTES:
                 self._freed.clear()
-                await self._freed.wait()
+                self._is_blocked = size < _WINDOW_BYTES  # a flush takes the whole window
+                try:
+                    await self._freed.wait()
+                finally:
+                    self._is_blocked = False
             self._taken += size
 
     def _free(self, size: int) -> None:
@@ -196,7 +218,11 @@ class Publisher:
                 self._task.get_loop().call_later(_TICK, self._tick)
 
     def _tick(self) -> None:
-        self._outbox.expire(time.monotonic(), self._address)
+        now = time.monotonic()
+        self._outbox.expire(now, self._address)
+        if self._is_blocked or self._taken > _BACKLOG_BYTES * 3 // 4:
+            by = now + (1 - _STALLED_SHARE) * self._nodes.timeout
+            self._outbox.shed(by, self._address, only_overtaken=self._is_blocked)
         self._ticking = False
         self._signal()
 
@@ -225,15 +251,21 @@ class Publisher:
                 await self._publish_at(node)
         except BrokerError as failure:
             silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
-            if not (self._outbox.pending or silent):
+            if self._moves or not (self._outbox.pending or silent):
                 return 0
             self._nodes.report(node, Event("PublishStream", node.address, error=failure))
-            if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
-                # Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
-                self._retries = Retries(self._nodes)
+            if self._outbox.reject_frame(failure):
+                return 0
+            now = time.monotonic()
+            if silent:
+                self._silent_at = now
+            elif self._outbox.has_stored or (self._accepted and now - began > LONGEST_PAUSE):
+                self._retries = Retries(self._nodes)  # this is a new outage
+                if now - self._silent_at < _SILENCE_MEMORY:
+                    self._nodes.prefer(node.address)
+            self._outbox.on_broken(failure, self._accepted)
             pause = self._retries.pause_after(failure)
-            if not self._retries.should_fail_fast:
-                self._outbox.blame(failure, self._accepted)
+            if (self._retries.may_retry(failure) or self._outbox.has_stored) and not self._retries.should_fail_fast:
                 return pause
             self._outbox.fail_all(failure)
             self._retries = Retries(self._nodes)
@@ -242,12 +274,14 @@ class Publisher:
     async def _publish_at(self, node: Node) -> None:
         """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch nodes."""
         self._outbox.rewind()
-        self._address, self._largest, self._accepted, self._waits_until = node.address, 0, False, -math.inf
-        stream = node.broker.PublishStream(metadata=(*node.metadata(), ("publish-results", "unordered")))
+        self._address, self._largest, self._waits_until = node.address, 0, -math.inf
+        self._accepted = self._moves = False
+        stream = node.broker.PublishStream(metadata=(*node.metadata(), _RESULTS))
         self._stream = stream
-        writer = asyncio.create_task(self._write(stream))
+        self._stream_tasks = {asyncio.create_task(self._write(stream))}
         try:
             async with asyncio.timeout(self._allowance()) as self._silence:
+                self._accepted = _RESULTS in iter(await stream.initial_metadata())
                 while (response := await stream.read()) is not grpc.aio.EOF:
                     if self._settle(response, node):
                         return
@@ -257,9 +291,28 @@ class Publisher:
         finally:
             self._stream = None
             stream.cancel()
-            writer.cancel()
+            for task in self._stream_tasks:
+                task.cancel()
             # Ignore the writer's exception, because the reader reports stream errors.
-            await asyncio.gather(writer, return_exceptions=True)
+            await asyncio.gather(*self._stream_tasks, return_exceptions=True)
+            self._stream_tasks.clear()
+            if self._task.cancelling() and not self._closing:
+                await asyncio.sleep(_CANCEL_WAIT)
+
+    async def _probe(self, node: Node) -> None:
+        """Opens an empty stream to the next node, and moves there only if it responds, because a frozen node would
+        delay the other shards' messages."""
+        try:
+            with suppress(BrokerError), node.attempt():
+                await node.broker.PublishStream(iter(()), timeout=_PROBE_TIMEOUT, metadata=node.metadata()).read()
+                self._moves = True
+        finally:
+            if self._moves and self._stream:
+                self._nodes.prefer(node.address)
+                self._stream.cancel()
+            else:
+                self._silent_at = time.monotonic()
+                self._nodes.leave(node)
 
     async def _write(self, stream: _Stream) -> None:
         await stream.wait_for_connection()  # until then, messages can be withdrawn
@@ -270,8 +323,6 @@ class Publisher:
         if (now := time.monotonic()) < self._waits_until:
             return None
         owes_answer = bool(self._outbox.in_flight)
-        if owes_answer and self._outbox.failure and self._outbox.failure.message == WRITE_FAILED:
-            return None  # another write could hide the node's error again
         frame, size = self._outbox.next_frame(now)
         self._largest = max(self._largest, size)
         if not owes_answer:
@@ -290,7 +341,7 @@ class Publisher:
         return min(self._retries.allowance(self._largest), self._nodes.timeout)
 
     def _settle(self, response: PublishStreamResponse, node: Node) -> bool:
-        """Applies a response, and returns whether to continue on another node."""
+        """Applies a response, and returns whether to continue on the leader."""
         self._nodes.report(node, Event("PublishStream", node.address, len(response.results)))
         self._retries.timeouts, self._accepted, self._outbox.failure = 0, True, None
         now = time.monotonic()
@@ -308,10 +359,15 @@ class Publisher:
                 self._failed_over_at, outage = now, failure
         if outage or rejection:
             self._nodes.report(node, Event("PublishStream", node.address, error=outage or rejection))
+        if outage:
+            self._nodes.prefer(node.address)
+            probe = asyncio.create_task(self._probe(self._nodes.current))
+            self._stream_tasks.add(probe)
+            probe.add_done_callback(self._stream_tasks.discard)
         follows = response.leader != node.address and self._nodes.follow(response.leader)
         if follows and now - self._waits_until >= _LEADER_WAIT_INTERVAL:
             self._waits_until = now + _LEADER_WAIT
-        return outage is not None or (follows and not self._outbox.in_flight)
+        return follows and not self._outbox.in_flight
 
     def _may_fail_over(self, now: float) -> bool:
         is_served = now - self._stored_at < _FAILOVER_INTERVAL

@@ -33,6 +33,7 @@ class Retries:
         self._failures = 0
         self._absences = 0  # attempts that could not reach a node
         self.timeouts = 0  # attempts that timed out
+        self._denials = 0  # attempts whose credential was rejected
         self._pause = FIRST_PAUSE
         self._give_up_at = time.monotonic() + nodes.timeout + wait
 
@@ -54,12 +55,18 @@ class Retries:
     async def wait(self, failure: BrokerError) -> None:
         """Returns when it is time for the next attempt; raises the failure if no attempts remain."""
         pause = self.pause_after(failure)
-        if not failure.is_transient or self.should_fail_fast or pause >= self.left:
+        if not self.may_retry(failure) or self.should_fail_fast or pause >= self.left:
             raise failure
         await asyncio.sleep(pause)
 
+    def may_retry(self, failure: BrokerError) -> bool:
+        """Returns whether a failure that `pause_after` has counted is temporary. A rejected credential is retried once,
+        because it may have been replaced since it was read."""
+        return failure.is_transient or (failure.code is grpc.StatusCode.UNAUTHENTICATED and self._denials == 1)
+
     def pause_after(self, failure: BrokerError) -> float:
         """Returns how many seconds to wait after a transient failure."""
+        self._denials += failure.code is grpc.StatusCode.UNAUTHENTICATED
         if not failure.is_outage:
             return failure.retry_after
         self._failures += 1

@@ -179,10 +179,12 @@ class Worker:
                 if self._batches.connected:
                     self._batches.connected, retries = False, Retries(self._nodes)
                 pause = retries.pause_after(failure)
-                if not failure.is_transient:
+                if not retries.may_retry(failure):
+                    if failure.code in _FATAL:
+                        raise
                     self._nodes.leave(node)
                     pause = LONGEST_PAUSE
-                if failure.code in _FATAL or retries.should_fail_fast or (not self._accepted and pause >= retries.left):
+                if retries.should_fail_fast or (not self._accepted and pause >= retries.left):
                     raise
                 await asyncio.sleep(min(pause, _URGENT_PAUSE) if self._batches.is_urgent(self.loop.time()) else pause)
 

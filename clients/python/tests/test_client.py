@@ -80,7 +80,7 @@ def test_drain_timeout_does_not_hide_an_exit(addresses: list[str]) -> None:
 
 @pytest.mark.parametrize(("token", "failures"), [("invalid", 10), ("revoked", 0), ("expired", 0)])
 def test_only_an_invalid_token_fails_all_messages(addresses: list[str], token: str, failures: int) -> None:
-    tokens = iter([token])
+    tokens = iter([token] * (2 if token == "invalid" else 1))
 
     async def publish() -> list[int | BaseException]:
         async with Client(addresses, token=lambda: next(tokens, "valid")) as client, client.publisher() as publisher:
@@ -126,6 +126,9 @@ def test_limits_unfinished_publishes(monkeypatch: pytest.MonkeyPatch) -> None:
     "program",
     [
         "client = BlockingClient(**options); client.publish('a', 'x')",
+        "client = Client(**options); asyncio.run(client.publish('a', 'x'))",
+        "for _ in range(20): asyncio.run(Client(**options).publish('a', 'x'))",
+        "client = Client(**options); asyncio.new_event_loop().run_until_complete(client.publish('a', 'x'))",
         # The node has one thread, so the first stream must end.
         "for _ in range(2): BlockingClient(**options).publish('a', 'x')",
     ],

@@ -4,8 +4,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -26,6 +24,7 @@ type traceKey struct{}
 type driver struct {
 	ctx         context.Context
 	client      *raftbroker.Client
+	tracked     *raftbroker.Publisher
 	unsubscribe context.CancelFunc
 	subscriber  sync.WaitGroup
 	released    atomic.Bool
@@ -76,6 +75,10 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		}
 		flush := func() error { return publisher.Flush(d.ctx) }
 		return "ok", map[string]func() error{"flush": flush, "close": publisher.Close, "client": d.client.Close}[rest[1]]()
+	case "track":
+		body := rest[0] + strings.Repeat(" ", int(number(rest[1])))
+		go track(subject, rest[0], d.tracked.Publish(d.ctx, subject, []byte(body)))
+		return "ok", nil
 	case "fire":
 		publisher := d.client.NewPublisher() // Client.Publish blocks, and goroutines have no order
 		for i := range number(rest[0]) {
@@ -164,14 +167,17 @@ func (d *driver) connect(addresses string, timeout time.Duration, secrets string
 		},
 	}
 	if secrets != "" {
-		own := must(tls.LoadX509KeyPair(secrets+"/tls.crt", secrets+"/tls.key"))
-		config.TLS = &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
-		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(secrets + "/ca.crt")))
-		config.Token = func(context.Context) (string, error) { return string(must(os.ReadFile(secrets + "/token"))), nil }
+		config.TLSFiles = raftbroker.TLSFiles{CA: secrets + "/ca.crt", Certificate: secrets + "/tls.crt", Key: secrets + "/tls.key"}
+	}
+	if _, err := os.Stat(secrets + "/token"); err == nil {
+		config.Token = func(context.Context) (string, error) {
+			token, err := os.ReadFile(secrets + "/token")
+			return string(token), err
+		}
 	}
 	client, err := raftbroker.NewWith(config)
 	if err == nil {
-		d.client = client
+		d.client, d.tracked = client, client.NewPublisher()
 	}
 	return err
 }
@@ -370,6 +376,16 @@ func (d *driver) list(prefix string) (string, error) {
 		names = append(names, subject.GetSubject())
 	}
 	return strings.Join(names, ","), nil
+}
+
+func track(subject, tag string, message *raftbroker.Pending) {
+	if _, err := message.ID(context.Background()); err == nil {
+		fmt.Println("tracked", subject, tag, "stored")
+	} else if err.(*raftbroker.Error).MayHaveHappened() {
+		fmt.Println("tracked", subject, tag, "unknown", err)
+	} else {
+		fmt.Println("tracked", subject, tag, "rejected", err)
+	}
 }
 
 func described(subject *raftbroker.SubjectDescription, err error) (string, error) {

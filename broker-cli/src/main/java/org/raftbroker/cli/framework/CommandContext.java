@@ -69,7 +69,8 @@ public abstract class CommandContext {
   /** Returns the servers to use. They are closed after the command. */
   public Servers servers() {
     if (servers == null) {
-      servers = new Servers(addresses, timeout, credentials.load());
+      var unused = credentials.load(); // reports wrong options before the first call
+      servers = new Servers(addresses, timeout, credentials::load);
     }
     return servers;
   }

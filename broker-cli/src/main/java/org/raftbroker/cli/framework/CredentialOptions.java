@@ -18,10 +18,10 @@ import picocli.CommandLine.ScopeType;
 /** The certificates and the token for a secured cluster. */
 public final class CredentialOptions {
   /**
-   * How often the token file is reloaded. Reloading is needed because a subscription can outlive
-   * its token.
+   * How often the token file is reloaded. A subscription can outlive its token, and a benchmark
+   * must not read a file for each call.
    */
-  private static final Duration REREAD_TOKEN = Duration.ofSeconds(1);
+  private static final Duration REREAD_TOKEN = Duration.ofMillis(10);
 
   @Option(
       names = "--tls-ca",

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
@@ -36,10 +37,10 @@ public final class Servers implements AutoCloseable {
 
   private final List<String> addresses;
   private final Duration timeout;
-  private final ChannelCredentials credentials;
+  private final Supplier<ChannelCredentials> credentials;
   private final BrokerClient client;
 
-  Servers(List<String> addresses, Duration timeout, ChannelCredentials credentials) {
+  Servers(List<String> addresses, Duration timeout, Supplier<ChannelCredentials> credentials) {
     this.addresses = List.copyOf(addresses);
     this.timeout = timeout;
     this.credentials = credentials;
@@ -137,7 +138,7 @@ public final class Servers implements AutoCloseable {
   }
 
   private ManagedChannelBuilder<?> channel(String address) {
-    return NettyChannelBuilder.forTarget(address, credentials)
+    return NettyChannelBuilder.forTarget(address, credentials.get())
         .eventLoopGroup(loop)
         .channelType(NioSocketChannel.class)
         .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS);

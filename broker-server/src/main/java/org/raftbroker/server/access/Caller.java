@@ -115,13 +115,16 @@ public record Caller(
     return () -> access.streamChecks.remove(check);
   }
 
-  /** Checks that the credential with which the call started is still valid. */
+  /**
+   * Checks that the credential with which the call started is still valid. The error is temporary,
+   * because the client may have a newer credential.
+   */
   public void requireCredential() {
     requireUnexpired(Reason.CREDENTIAL_EXPIRED);
     if (!principal.keyHash().isEmpty()
         && access.policy.get().ownerOf(principal.keyHash()) == null) {
       throw new BrokerException(
-          Reason.CREDENTIAL_INVALID,
+          Reason.CREDENTIAL_EXPIRED,
           principal.name() + " was revoked; create another key with \"brokerctl keys create\"");
     }
   }

@@ -86,7 +86,7 @@ class AccessTest {
     policy.change(ChangeAccessRequest.newBuilder().setRevokeKey("a").build()).join();
     createKey("rbk_b");
 
-    assertThat(streamErrors).containsExactly(Reason.CREDENTIAL_INVALID);
+    assertThat(streamErrors).containsExactly(Reason.CREDENTIAL_EXPIRED);
     assertThatThrownBy(caller::requireCredential).hasMessageContaining("revoked");
     assertRejected(withKey("rbk_a"), Reason.CREDENTIAL_INVALID);
   }

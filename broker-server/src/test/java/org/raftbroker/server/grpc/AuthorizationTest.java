@@ -200,7 +200,7 @@ class AuthorizationTest {
       requests.onCompleted();
     }
 
-    assertThat(Rejection.of(responses.end()).reason()).isEqualTo("CREDENTIAL_INVALID");
+    assertThat(Rejection.of(responses.end()).reason()).isEqualTo("CREDENTIAL_EXPIRED");
   }
 
   /** Replaces the key's permissions with the selected pairs of action and pattern. */

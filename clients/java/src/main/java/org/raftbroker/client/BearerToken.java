@@ -40,7 +40,17 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
       headers.put(AUTHORIZATION, "Bearer " + token.get());
       call.apply(headers);
     } catch (RuntimeException e) {
-      call.fail(Status.UNAUTHENTICATED.withDescription("no token: " + e).withCause(e));
+      var failure = new ProviderException(e);
+      call.fail(Status.UNAVAILABLE.withDescription(failure.getMessage()).withCause(failure));
+    }
+  }
+
+  /** Marks a call that was not sent, and can be retried, because the supplier has thrown. */
+  static final class ProviderException extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    ProviderException(RuntimeException cause) {
+      super("the token provider failed: " + cause, cause);
     }
   }
 }

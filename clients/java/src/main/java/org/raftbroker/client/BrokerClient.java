@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -357,14 +358,14 @@ public final class BrokerClient implements AutoCloseable {
   public static final class Builder {
     private final List<String> addresses;
     private ChannelCredentials credentials = InsecureChannelCredentials.create();
+    private @Nullable Callable<ChannelCredentials> reload;
     private Duration timeout = Duration.ofSeconds(60);
     private Duration attemptTimeout = Duration.ofSeconds(5);
     private @Nullable Duration retryFor;
     private List<ClientInterceptor> interceptors = List.of();
     private UnaryOperator<PublishRequest> inject = UnaryOperator.identity();
     private Consumer<ClientEvent> observer = event -> {};
-    private Function<String, ManagedChannelBuilder<?>> connector =
-        address -> Grpc.newChannelBuilder(address, credentials);
+    private @Nullable Function<String, ManagedChannelBuilder<?>> connector;
 
     private Builder(List<String> addresses) {
       if (addresses.isEmpty()) {
@@ -382,12 +383,32 @@ public final class BrokerClient implements AutoCloseable {
      */
     public Builder credentials(ChannelCredentials credentials) {
       this.credentials = credentials;
+      this.reload = null;
+      return this;
+    }
+
+    /**
+     * Sets TLS credentials that can be rotated. {@code source} reads them now, and again whenever
+     * the client replaces a connection that has failed or was rejected. If it fails later, the
+     * client logs a warning and keeps the previous credentials.
+     *
+     * @throws IllegalArgumentException if {@code source} throws a checked exception now
+     */
+    public Builder reloadingCredentials(Callable<ChannelCredentials> source) {
+      try {
+        this.credentials = source.call();
+      } catch (RuntimeException e) {
+        throw e;
+      } catch (Exception e) {
+        throw new IllegalArgumentException("cannot load the TLS credentials: " + e, e);
+      }
+      this.reload = source;
       return this;
     }
 
     /**
      * Sets the bearer token supplier, which is invoked for each call or stream and must not block.
-     * Default: no token.
+     * If it throws, the call is retried. Default: no token.
      */
     public Builder token(Supplier<String> token) {
       this.interceptors = List.of(new BearerToken(token));
@@ -452,7 +473,8 @@ public final class BrokerClient implements AutoCloseable {
 
     /**
      * Sets a factory that creates the channel for an address, for example to use interceptors, a
-     * proxy or a different transport. Overrides {@link #credentials}.
+     * proxy or a different transport. Overrides {@link #credentials}. It is invoked again to
+     * replace a connection that has failed.
      */
     public Builder connector(Function<String, ManagedChannelBuilder<?>> connector) {
       this.connector = connector;
@@ -468,9 +490,19 @@ public final class BrokerClient implements AutoCloseable {
           inject);
     }
 
-    private ManagedChannel connect(String address) {
-      return connector
-          .apply(address)
+    private Connection connect(String address) {
+      Function<String, ManagedChannelBuilder<?>> factory = connector;
+      if (factory != null) {
+        return new Connection(open(factory.apply(address)), () -> open(factory.apply(address)));
+      }
+      Callable<ChannelCredentials> source = reload;
+      return new Connection(
+          open(Grpc.newChannelBuilder(address, credentials)),
+          source == null ? null : () -> open(Grpc.newChannelBuilder(address, source.call())));
+    }
+
+    private ManagedChannel open(ManagedChannelBuilder<?> channel) {
+      return channel
           .intercept(interceptors)
           // Run callbacks on the transport thread, because they only hand off work to other
           // threads.

@@ -31,6 +31,8 @@ public final class BrokerClientException extends RuntimeException {
   private final String description;
   private final transient Optional<Duration> retryAfter;
   private final @Nullable String lastId;
+  // Whether an earlier attempt may have stored the message.
+  private final boolean isInDoubt;
 
   private BrokerClientException(
       String message,
@@ -43,6 +45,7 @@ public final class BrokerClientException extends RuntimeException {
     this.code = code;
     this.node = node;
     this.description = description;
+    this.isInDoubt = false;
     ErrorInfo info = detail(details, ErrorInfo.class).orElse(ErrorInfo.getDefaultInstance());
     this.reason = info.getReason();
     this.lastId = info.getMetadataMap().get("lastId");
@@ -52,8 +55,9 @@ public final class BrokerClientException extends RuntimeException {
             .map(delay -> Duration.ofSeconds(delay.getSeconds(), delay.getNanos()));
   }
 
-  private BrokerClientException(String prefix, BrokerClientException cause) {
+  private BrokerClientException(String prefix, BrokerClientException cause, boolean isInDoubt) {
     super(prefix + cause.getMessage(), cause);
+    this.isInDoubt = isInDoubt || cause.isInDoubt;
     this.code = cause.code;
     this.reason = cause.reason;
     this.node = cause.node;
@@ -65,7 +69,14 @@ public final class BrokerClientException extends RuntimeException {
   /** Returns an equivalent exception whose message starts with the given text. */
   static BrokerClientException withPrefix(String prefix, Throwable cause) {
     return new BrokerClientException(
-        prefix, cause instanceof BrokerClientException known ? known : of(cause, ""));
+        prefix, cause instanceof BrokerClientException known ? known : of(cause, ""), false);
+  }
+
+  /** Returns this error for a message that an earlier attempt may have stored. */
+  BrokerClientException inDoubt() {
+    return isOutage() && !neverSent()
+        ? this
+        : new BrokerClientException("an earlier attempt may have stored the message: ", this, true);
   }
 
   /**
@@ -109,6 +120,15 @@ public final class BrokerClientException extends RuntimeException {
     var info = ErrorInfo.newBuilder().setReason("BODY_TOO_LARGE").build();
     var details = com.google.rpc.Status.newBuilder().addDetails(Any.pack(info)).build();
     return new BrokerClientException(text, Code.RESOURCE_EXHAUSTED, "", text, details, null);
+  }
+
+  /** Returns the error for a message that breaks every stream on which it is sent. */
+  static BrokerClientException undeliverable(int bytes, BrokerClientException last) {
+    String text =
+        "every stream broke while sending this message of %d bytes; a proxy probably limits the request size, such as nginx with client_max_body_size"
+            .formatted(bytes);
+    return new BrokerClientException(
+        last.node + ": " + text, Code.RESOURCE_EXHAUSTED, last.node, text, null, last);
   }
 
   static BrokerClientException cancelled(String description, String node) {
@@ -156,9 +176,13 @@ public final class BrokerClientException extends RuntimeException {
 
   /**
    * Returns whether the node is unreachable, unavailable or unresponsive, in which case another
-   * node may succeed.
+   * node may succeed. For a publish, this covers all attempts: if the result is false, the message
+   * was not stored.
    */
   public boolean isOutage() {
+    if (isInDoubt) {
+      return true;
+    }
     return switch (code) {
       // CANCELLED and UNKNOWN also indicate an outage: gRPC reports CANCELLED if the node is killed
       // during the call, and UNKNOWN if the connection was already closed.
@@ -169,20 +193,33 @@ public final class BrokerClientException extends RuntimeException {
 
   /** Returns whether the request definitely did not reach a node. */
   public boolean neverSent() {
+    if (isInDoubt) {
+      return false;
+    }
     for (Throwable cause = getCause(); cause != null; cause = cause.getCause()) {
       if (cause instanceof ConnectException
           || cause instanceof NoRouteToHostException
           || cause instanceof UnknownHostException
-          || cause instanceof SSLHandshakeException) {
+          || cause instanceof SSLHandshakeException
+          || cause instanceof BearerToken.ProviderException) {
         return true;
       }
     }
     return false;
   }
 
-  /** Returns whether the call is known to have had no effect and may succeed if retried. */
-  boolean isSafeToRetry() {
-    return wantsPause() || neverSent();
+  /** Returns whether the node has declined the request, which then had no effect. */
+  boolean isRejection() {
+    return !isOutage() && code != Code.INTERNAL;
+  }
+
+  /** Returns whether a proxy or the network ended the call. */
+  boolean isTransportFailure() {
+    return isOutage() && reason.isEmpty() && code != Code.DEADLINE_EXCEEDED;
+  }
+
+  boolean isTokenFailure() {
+    return getCause() != null && getCause().getCause() instanceof BearerToken.ProviderException;
   }
 
   /** Returns whether the node is healthy and asks the client to retry after a delay. */

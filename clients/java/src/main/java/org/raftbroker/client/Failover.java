@@ -64,6 +64,11 @@ final class Failover {
     return wait;
   }
 
+  /** Returns whether the call is known to have had no effect and may succeed if retried. */
+  boolean isSafeToRetry(BrokerClientException failure) {
+    return rounds.isSafeToRetry(failure);
+  }
+
   private Duration elapsed() {
     return Duration.ofNanos(System.nanoTime() - startNanos);
   }

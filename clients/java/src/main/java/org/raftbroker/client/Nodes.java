@@ -1,7 +1,6 @@
 package org.raftbroker.client;
 
 import io.grpc.ConnectivityState;
-import io.grpc.ManagedChannel;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,15 +21,15 @@ final class Nodes implements AutoCloseable {
   private final Map<String, Connection> connections = new HashMap<>();
   private final Consumer<ClientEvent> observer;
   private volatile boolean responded;
-  private @Nullable String leader;
+  private @Nullable String preferred;
   private boolean closed;
 
   Nodes(
       List<String> addresses,
-      Function<String, ManagedChannel> connect,
+      Function<String, Connection> connect,
       Consumer<ClientEvent> observer) {
     this.addresses = new ArrayList<>(addresses);
-    this.connect = connect.andThen(Connection::new);
+    this.connect = connect;
     this.observer = observer;
   }
 
@@ -50,7 +49,7 @@ final class Nodes implements AutoCloseable {
 
   /** Resets gRPC's connection backoff, which can grow to two minutes. */
   synchronized void reconnect() {
-    connections.values().forEach(connection -> connection.channel().resetConnectBackoff());
+    connections.values().forEach(connection -> connection.current().resetConnectBackoff());
   }
 
   synchronized int count() {
@@ -67,9 +66,16 @@ final class Nodes implements AutoCloseable {
     return addresses.get(0);
   }
 
-  /** Returns the node to publish to: the leader if it is known, otherwise the current node. */
+  /**
+   * Returns the node to publish to: the preferred node if there is one, otherwise the current node.
+   */
   synchronized String toPublishAt() {
-    return leader == null ? current() : leader;
+    return preferred == null ? current() : preferred;
+  }
+
+  /** Routes publishes to a node until it fails. */
+  synchronized void prefer(String node) {
+    preferred = node;
   }
 
   /**
@@ -83,9 +89,9 @@ final class Nodes implements AutoCloseable {
     }
     // Start connecting if necessary. The client can switch later, when another response repeats the
     // leader hint.
-    boolean connected = channel(named).getState(true) == ConnectivityState.READY;
+    boolean connected = channel(named).current().getState(true) == ConnectivityState.READY;
     if (connected) {
-      leader = named;
+      prefer(named);
     }
     return connected;
   }
@@ -94,8 +100,8 @@ final class Nodes implements AutoCloseable {
   void failed(String node) {
     Connection used;
     synchronized (this) {
-      if (node.equals(leader)) {
-        leader = null;
+      if (node.equals(preferred)) {
+        preferred = null;
       }
       if (addresses.remove(node)) {
         addresses.add(node);
@@ -108,17 +114,17 @@ final class Nodes implements AutoCloseable {
   }
 
   /** Returns the channel to a node. Fails with {@code CANCELLED} if the client is closed. */
-  synchronized ManagedChannel channel(String node) {
+  synchronized Connection channel(String node) {
     if (closed) {
       throw BrokerClientException.cancelled("the client is closed", node);
     }
-    return connections.computeIfAbsent(node, connect).channel();
+    return connections.computeIfAbsent(node, connect);
   }
 
   /** Cancels all calls. */
   @Override
   public synchronized void close() {
     closed = true;
-    connections.values().forEach(connection -> connection.channel().shutdownNow());
+    connections.values().forEach(Connection::close);
   }
 }

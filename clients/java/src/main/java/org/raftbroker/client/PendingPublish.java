@@ -7,6 +7,8 @@ import org.raftbroker.proto.PublishRequest;
 
 /** A message that is awaiting its result. */
 final class PendingPublish {
+  private static final int STALLED_FRACTION = 6;
+
   final PublishRequest request;
   final long callOrder;
   final Timeouts times;
@@ -15,6 +17,10 @@ final class PendingPublish {
   // Confined to the client thread.
   @Nullable BrokerClientException lastRejection;
   int rejections;
+  long turn; // the position in the send order, which follows the call order within a subject
+  int doubts; // the attempts that may have stored the message
+  int brokenStreams; // the streams that broke although they began with this message
+
   private long startNanos;
 
   PendingPublish(PublishRequest request, long callOrder, long startNanos, Timeouts times) {
@@ -30,6 +36,20 @@ final class PendingPublish {
 
   int bytes() {
     return request.getSerializedSize();
+  }
+
+  /**
+   * Fails the message with an error that describes all attempts. Returns false if it was finished.
+   */
+  boolean fail(BrokerClientException last) {
+    return id.completeExceptionally(doubts > 0 ? last.inDoubt() : last);
+  }
+
+  /**
+   * Returns whether the message has waited longer than a brief outage, such as an election, lasts.
+   */
+  boolean isStalledAt(long nanos) {
+    return nanos - startNanos >= times.timeout().toNanos() / STALLED_FRACTION;
   }
 
   /** Restarts the timeout, unless a retry of the message has failed too. */

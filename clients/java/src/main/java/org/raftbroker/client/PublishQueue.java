@@ -21,30 +21,44 @@ import org.raftbroker.proto.PublishStreamRequest;
 
 /**
  * Decides which messages a {@link PublishStream} sends next. Messages are sent in call order,
- * except that a temporary rejection pauses its subject, while the other subjects continue. Not
- * thread-safe.
+ * except that a temporary rejection pauses its subject, while the other subjects continue, and that
+ * the subjects of a broken call go last. Not thread-safe.
  */
 final class PublishQueue {
   private static final int MAX_FRAME_MESSAGES = 256;
   private static final int MAX_FRAME_BYTES = 512 * 1024;
+
+  /** A message above this size fails once it has broken {@link #MAX_BROKEN_STREAMS} calls. */
+  private static final int SUSPECT_BYTES = 64 * 1024;
+
+  private static final int MAX_BROKEN_STREAMS = 4;
   private static final Comparator<PendingPublish> CALL_ORDER =
       Comparator.comparingLong(message -> message.callOrder);
 
-  private final Queue<PendingPublish> waiting = new PriorityQueue<>(CALL_ORDER);
+  private final Queue<PendingPublish> waiting =
+      new PriorityQueue<>(Comparator.comparingLong(message -> message.turn));
   // Rejected messages that are due. They are sent first, even if their subject is still paused.
   private final Queue<PendingPublish> retries = new ArrayDeque<>();
   private final Map<String, Pause> pauses = new LinkedHashMap<>();
   // When to retry each exceeded quota. A quota's subjects share this time.
   private final Map<String, Long> quotas = new HashMap<>();
+  private final SlowStart slowStart = new SlowStart();
   private int frameLimit = MAX_FRAME_MESSAGES;
+  private long turns;
+  private long lastStoredOrder = -1;
 
   // The state of the current call.
   private final Map<Long, PendingPublish> inFlight = new LinkedHashMap<>();
   private final Set<String> resumed = new HashSet<>();
   private long sequence;
+  private boolean hasStored;
 
   /** A paused subject. {@code quota} describes the exceeded quota, if any. */
-  private record Pause(long untilNanos, @Nullable String quota, Queue<PendingPublish> held) {
+  private record Pause(
+      BrokerClientException why,
+      long untilNanos,
+      @Nullable String quota,
+      Queue<PendingPublish> held) {
     /** A quota serves its oldest messages first, which would otherwise time out. */
     long rank() {
       return quota == null || held.isEmpty() ? Long.MAX_VALUE : held.element().callOrder;
@@ -52,6 +66,11 @@ final class PublishQueue {
   }
 
   void add(PendingPublish message) {
+    message.turn = turns++;
+    place(message);
+  }
+
+  private void place(PendingPublish message) {
     Pause pause = pauses.get(message.subject());
     (pause == null ? waiting : pause.held).add(message);
   }
@@ -67,9 +86,12 @@ final class PublishQueue {
     long bytes = 0;
     for (PendingPublish message = next(); message != null; message = next()) {
       bytes += message.bytes();
-      if (!fits(frame.getMessagesCount() + 1, bytes)) {
+      if (!fits(frame.getMessagesCount() + 1, bytes)
+          || (retries.isEmpty() && !slowStart.allows(message, 0))) {
         break;
       }
+      slowStart.onSent(message);
+      message.doubts++;
       inFlight.put(++sequence, (retries.isEmpty() ? waiting : retries).remove());
       frame.addMessages(message.request);
       frame.setMaxWaitMillis(Math.min(frame.getMaxWaitMillis(), maxWaitMillis.applyAsInt(message)));
@@ -100,7 +122,7 @@ final class PublishQueue {
       if (head != null && head.id.isDone()) {
         source.remove();
       } else if (head != null && retries.isEmpty() && pauses.containsKey(head.subject())) {
-        add(source.remove());
+        place(source.remove());
       } else {
         return head;
       }
@@ -110,25 +132,56 @@ final class PublishQueue {
   /** Removes the message that a result is for. Nodes before 1.3 respond in order, with 0. */
   PendingPublish takeInFlight(long resultSequence) {
     long key = resultSequence == 0 ? inFlight.keySet().iterator().next() : resultSequence;
-    return Objects.requireNonNull(
-        inFlight.remove(key), "result for a message that is not in flight");
+    PendingPublish message =
+        Objects.requireNonNull(inFlight.remove(key), "result for a message that is not in flight");
+    slowStart.onResult(message);
+    return message;
+  }
+
+  void complete(PendingPublish stored, long id) {
+    hasStored = true;
+    lastStoredOrder = Math.max(lastStoredOrder, stored.callOrder);
+    stored.id.complete(id);
+  }
+
+  /** Returns whether the current call has stored a message. */
+  boolean hasStored() {
+    return hasStored;
+  }
+
+  boolean isPaused(String subject) {
+    return pauses.containsKey(subject);
+  }
+
+  /**
+   * Fails the stalled messages of paused subjects early. A message that no later message has
+   * overtaken may be waiting for the whole cluster.
+   */
+  void shed(long nowNanos, boolean onlyOvertaken) {
+    for (Pause pause : pauses.values()) {
+      for (PendingPublish message : pause.held) {
+        if (message.isStalledAt(nowNanos)
+            && (!onlyOvertaken || message.callOrder < lastStoredOrder)) {
+          message.fail(pause.why);
+        }
+      }
+    }
   }
 
   /** Holds a rejected message, and the later messages of its subject, until the given time. */
   void pause(PendingPublish rejected, long untilNanos) {
-    BrokerClientException why = rejected.lastRejection;
+    BrokerClientException why = Objects.requireNonNull(rejected.lastRejection);
     String quota =
-        why != null && why.reason().equals("QUOTA_EXCEEDED") && !rejected.id.isDone()
-            ? why.getMessage()
-            : null;
+        why.reason().equals("QUOTA_EXCEEDED") && !rejected.id.isDone() ? why.getMessage() : null;
     if (quota != null) {
       quotas.putIfAbsent(quota, untilNanos);
     }
     pauses.compute(
         rejected.subject(),
         (subject, old) ->
-            new Pause(untilNanos, quota, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
-    add(rejected);
+            new Pause(
+                why, untilNanos, quota, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
+    place(rejected);
   }
 
   /**
@@ -136,11 +189,12 @@ final class PublishQueue {
    * frame, because the node may reject it again.
    */
   void resume(long nowNanos) {
+    slowStart.onTick(nowNanos);
     quotas.values().removeIf(untilNanos -> nowNanos - untilNanos >= 0);
     if (pauses.isEmpty() || !retries.isEmpty()) {
       return;
     }
-    Set<String> busy = inFlight.values().stream().map(PendingPublish::subject).collect(toSet());
+    Set<String> busy = subjectsInFlight();
     long bytes = 0;
     for (String subject : due(nowNanos)) {
       Pause pause = Objects.requireNonNull(pauses.get(subject));
@@ -149,10 +203,11 @@ final class PublishQueue {
       }
       resumed.add(subject);
       while (!pause.held.isEmpty() && pause.held.element().rejections > 0) {
-        bytes += pause.held.element().bytes();
-        if (!fits(retries.size() + 1, bytes)) {
+        PendingPublish next = pause.held.element();
+        if (!slowStart.allows(next, bytes) || !fits(retries.size() + 1, bytes + next.bytes())) {
           return;
         }
+        bytes += next.bytes();
         retries.add(pause.held.remove());
         pauses.remove(subject);
         pauses.put(subject, pause); // it has had its turn
@@ -186,19 +241,70 @@ final class PublishQueue {
       return false;
     }
     // The node has responded to the earlier frames.
+    markInFlightAsNotStored();
     PendingPublish suspect = inFlight.values().iterator().next();
     frameLimit = Math.min(frameLimit, inFlight.size()) / 2;
     if (frameLimit == 0 || suspect.bytes() > MAX_FRAME_BYTES) {
-      suspect.id.completeExceptionally(why);
+      suspect.fail(why);
       frameLimit = MAX_FRAME_MESSAGES;
     }
     return true;
   }
 
+  /**
+   * Handles a broken call. The next call starts slowly, and with other messages, unless one message
+   * may be too large for a proxy.
+   */
+  void onBroken(BrokerClientException why, boolean wasAccepted) {
+    slowStart.restart();
+    if (!wasAccepted && why.isRejection()) {
+      markInFlightAsNotStored();
+    }
+    PendingPublish suspect = wasAccepted && why.isTransportFailure() ? suspect() : null;
+    if (suspect != null && !hasStored && ++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
+      suspect.fail(BrokerClientException.undeliverable(suspect.bytes(), why));
+    }
+    Set<String> interrupted = subjectsInFlight();
+    List<PendingPublish> moved =
+        all()
+            .filter(message -> interrupted.contains(message.subject()))
+            .sorted(CALL_ORDER)
+            .toList();
+    List<PendingPublish> unsent = List.copyOf(waiting);
+    waiting.clear();
+    for (PendingPublish message : moved) {
+      boolean goesFirst =
+          suspect != null
+              && message.subject().equals(suspect.subject())
+              && message.callOrder <= suspect.callOrder;
+      message.turn = (goesFirst ? Long.MIN_VALUE : 0) + turns++;
+    }
+    waiting.addAll(unsent);
+  }
+
+  private @Nullable PendingPublish suspect() {
+    return inFlight.values().stream()
+        .filter(
+            message ->
+                message.bytes() > SUSPECT_BYTES && message.rejections == 0 && !message.id.isDone())
+        .findFirst()
+        .orElse(null);
+  }
+
+  private void markInFlightAsNotStored() {
+    inFlight.values().forEach(message -> message.doubts--);
+  }
+
+  private Set<String> subjectsInFlight() {
+    return inFlight.values().stream().map(PendingPublish::subject).collect(toSet());
+  }
+
   /** Prepares to resend the in-flight messages on a new call. */
   void rewind() {
-    inFlight.values().forEach(this::add);
-    retries.forEach(this::add);
+    inFlight.values().forEach(this::place);
+    retries.forEach(this::place);
+    slowStart.onStreamEnded();
+    hasStored = false;
     inFlight.clear();
     retries.clear();
     resumed.clear();

@@ -44,12 +44,6 @@ final class PublishStream {
   /** How long a call stays open without results, if it is idle or the leader is another node. */
   private static final Duration LINGER = Duration.ofSeconds(2);
 
-  /** Limits how often an unavailable shard moves the other shards' messages to another node. */
-  private static final Duration SWITCH_INTERVAL = Duration.ofSeconds(2);
-
-  /** Applies instead while the node stores other messages, which a frozen next node would delay. */
-  private static final Duration SERVED_SWITCH_INTERVAL = Duration.ofSeconds(15);
-
   /** A node's minimum share of the timeout. An overloaded node responds once per second. */
   private static final Duration SHORTEST_SHARE = Duration.ofMillis(1500);
 
@@ -62,6 +56,7 @@ final class PublishStream {
 
   private final PublishQueue queue = new PublishQueue();
   private final RetryRounds rounds;
+  private final NodeSwitch nodeSwitch;
   private Timeouts latestTimes;
   private volatile boolean stopsOnTimeout;
   private volatile boolean waitsWhileThrottled;
@@ -70,13 +65,12 @@ final class PublishStream {
   private @Nullable Attempt attempt;
   private boolean tickDue;
   private long nextOpenNanos = System.nanoTime();
-  private long switchedNanos = System.nanoTime() - SERVED_SWITCH_INTERVAL.toNanos();
-  private long storedNanos = switchedNanos;
 
   PublishStream(Nodes nodes, ScheduledExecutorService thread, Timeouts times) {
     this.nodes = nodes;
     this.thread = thread;
     this.rounds = new RetryRounds(nodes);
+    this.nodeSwitch = new NodeSwitch(nodes, this::run);
     this.latestTimes = times;
   }
 
@@ -103,6 +97,16 @@ final class PublishStream {
     return beganNanos + Math.max(0, throttledNanos - beganNanos);
   }
 
+  /**
+   * Fails stalled messages that keep a caller waiting. A bulk load prefers to wait while it is
+   * stalled as a whole. Thread-safe.
+   */
+  void makeRoomFor(String subject) {
+    if (!stopsOnTimeout) {
+      run(() -> queue.shed(System.nanoTime(), waitsWhileThrottled || queue.isPaused(subject)));
+    }
+  }
+
   /** Closes the call and fails all pending messages. Thread-safe. */
   void close() {
     run(() -> failAll(closed()));
@@ -125,7 +129,7 @@ final class PublishStream {
   private void advance() {
     BrokerClientException stopped = stopReason;
     if (stopped != null) {
-      queue.unsent().forEach(message -> message.id.completeExceptionally(stopped));
+      queue.unsent().forEach(message -> message.fail(stopped));
     }
     if (attempt == null && queue.hasFrame() && System.nanoTime() - nextOpenNanos >= 0) {
       attempt = new Attempt(nodes.toPublishAt());
@@ -150,27 +154,31 @@ final class PublishStream {
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
     BrokerClientException rejection = null;
     boolean switches = false;
+    boolean hasOutage = false;
     for (PublishResult result : response.getResultsList()) {
       from.lastResultNanos = now;
       PendingPublish message = queue.takeInFlight(result.getSequence());
       if (!result.hasError()) {
         rounds.reset();
-        storedNanos = now;
-        message.id.complete(result.getId());
+        nodeSwitch.onStored(now);
+        queue.complete(message, result.getId());
       } else {
         rejection = BrokerClientException.of(result.getError(), from.node);
         switches |= reject(message, rejection, now);
+        hasOutage |= rejection.isOutage();
       }
     }
     if (rejection != null) {
       nodes.report(ClientEvent.broken(METHOD, rejection));
     }
     if (switches) {
-      switchedNanos = now;
       nodes.failed(from.node);
       endAttempt();
       queue.resume(now);
       return;
+    }
+    if (hasOutage) {
+      nodeSwitch.onShardUnavailable(from.node, now, next -> move(from, next));
     }
     from.isLeaving |= !response.getLeader().equals(from.node) && nodes.follow(response.getLeader());
     if (from.isLeaving && !queue.hasInFlight()) {
@@ -178,47 +186,51 @@ final class PublishStream {
     }
   }
 
-  /** Fails a message or schedules its retry. Returns whether to switch to the next node. */
+  private void move(Attempt from, String next) {
+    if (attempt == from) {
+      nodes.prefer(next);
+      endAttempt();
+    }
+  }
+
+  /** Fails a message or schedules its retry. Returns whether to try the next node at once. */
   private boolean reject(PendingPublish message, BrokerClientException why, long now) {
     message.lastRejection = why;
     message.rejections++;
+    message.doubts -= why.isRejection() ? 1 : 0;
     long retryNanos = now + why.retryAfter().orElse(DEFAULT_RETRY_DELAY).toNanos();
     boolean canWait = message.canRetryAt(retryNanos);
     // A message that has no time for a delay still tries each node once.
     boolean hasUntriedNode = why.isOutage() && message.rejections < nodes.count();
     if (!why.isOutage() && !why.wantsPause()) {
-      message.id.completeExceptionally(why);
+      message.fail(why);
     } else if (!canWait && !hasUntriedNode) {
       timeOut(message, why);
     }
     boolean isRetried = !message.id.isDone();
-    boolean switches = why.isOutage() && (maySwitch(now) || (isRetried && !canWait));
+    boolean switches = why.isOutage() && isRetried && !canWait;
     if (why.isOutage() || why.code() == Status.Code.RESOURCE_EXHAUSTED) {
       queue.pause(message, isRetried && !switches ? retryNanos : now);
     }
     return switches;
   }
 
-  private boolean maySwitch(long now) {
-    boolean isServed = now - storedNanos < SWITCH_INTERVAL.toNanos();
-    return now - switchedNanos >= (isServed ? SERVED_SWITCH_INTERVAL : SWITCH_INTERVAL).toNanos();
-  }
-
   private void onBroken(BrokerClientException why) {
-    // The credential of an accepted call may have been replaced since, so try the current one.
-    boolean isRevoked =
-        why.code() == Status.Code.UNAUTHENTICATED && attempt != null && attempt.isAccepted;
-    boolean isHandled = isRevoked || !isWaiting() || queue.rejectFrame(why);
-    endAttempt();
-    if (isHandled) {
+    if (!isWaiting() || queue.rejectFrame(why)) {
+      endAttempt();
       return;
     }
+    boolean hasStored = queue.hasStored();
+    queue.onBroken(why, attempt != null && attempt.isAccepted);
+    endAttempt();
     nodes.report(ClientEvent.broken(METHOD, why));
-    if (!why.isOutage() && !why.isSafeToRetry()) {
+    if (!why.isOutage() && !rounds.isSafeToRetry(why)) {
+      rounds.reset();
       failAll(why);
       return;
     }
     Duration wait = rounds.next(why);
+    nodeSwitch.onBroken(why, hasStored);
     long retryNanos = System.nanoTime() + wait.toNanos();
     if (!wait.isZero()) {
       queue
@@ -274,7 +286,7 @@ final class PublishStream {
             ? BrokerClientException.withPrefix(
                 last.getMessage() + "; last rejection: ", message.lastRejection)
             : last;
-    if (message.id.completeExceptionally(why) && stopsOnTimeout && stopReason == null) {
+    if (message.fail(why) && stopsOnTimeout && stopReason == null) {
       stopReason = why;
     }
   }
@@ -290,8 +302,8 @@ final class PublishStream {
     queue.rewind();
   }
 
-  private void failAll(RuntimeException why) {
-    queue.all().forEach(message -> message.id.completeExceptionally(why));
+  private void failAll(BrokerClientException why) {
+    queue.all().forEach(message -> message.fail(why));
     endAttempt();
   }
 
@@ -315,7 +327,7 @@ final class PublishStream {
       task.run();
       advance();
     } catch (RuntimeException e) {
-      failAll(thread.isShutdown() ? closed() : e);
+      failAll(thread.isShutdown() ? closed() : BrokerClientException.withPrefix(e + ": ", e));
     }
   }
 
@@ -368,6 +380,11 @@ final class PublishStream {
           Collections.max(List.of(latestTimes.timeout().dividedBy(nodes.count()), SHORTEST_SHARE));
       return rounds.allowance(
           Collections.min(List.of(share, latestTimes.attemptTimeout())), largestFrameBytes);
+    }
+
+    @Override
+    public void onHeaders(Metadata headers) {
+      runIfCurrent(() -> isAccepted |= headers.containsKey(RESULTS));
     }
 
     @Override

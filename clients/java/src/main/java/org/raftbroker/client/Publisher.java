@@ -37,6 +37,9 @@ public final class Publisher implements AutoCloseable {
   /** The number of publishes after which completed futures are released. */
   private static final int PRUNE_INTERVAL = 1024;
 
+  /** How often a blocked caller asks for stalled messages to be failed. */
+  private static final Duration SHED_INTERVAL = Duration.ofMillis(100);
+
   private final PublishStream stream;
   private final Timeouts times;
   private final Callbacks callbacks;
@@ -91,7 +94,8 @@ public final class Publisher implements AutoCloseable {
 
   /**
    * Publishes a message. Blocks, up to the timeout, while 20,000 messages or 32 MiB are pending.
-   * One subject can use half of the space that the other subjects leave.
+   * One subject can use half of the space that the other subjects leave. Messages of paused
+   * subjects that block other subjects fail after a sixth of the timeout.
    *
    * @return a future for the message ID. It fails with {@link BrokerClientException} if a node
    *     rejects the message or no node responds in time. If there was no response, the message may
@@ -126,6 +130,7 @@ public final class Publisher implements AutoCloseable {
   private synchronized CompletableFuture<Long> enqueue(
       PublishRequest request, long startNanos, Timeouts within) throws InterruptedException {
     String subject = request.getSubject();
+    long shedNanos = startNanos;
     // A subject's own messages count twice, so that a stalled subject leaves room for the others.
     while (!closed && pendingBytes + bytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {
       long leftNanos =
@@ -133,7 +138,11 @@ public final class Publisher implements AutoCloseable {
       if (leftNanos <= 0) {
         break; // the stream fails a late message without sending it
       }
-      TimeUnit.NANOSECONDS.timedWait(this, leftNanos);
+      if (System.nanoTime() - shedNanos >= SHED_INTERVAL.toNanos()) {
+        shedNanos = System.nanoTime();
+        stream.makeRoomFor(subject);
+      }
+      TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, SHED_INTERVAL.toNanos()));
     }
     if (closed) {
       throw new IllegalStateException("the publisher is closed");

@@ -23,6 +23,8 @@ final class RetryRounds {
   private final Nodes nodes;
   private int failed;
   private int timeouts;
+  private boolean hasReauthenticated;
+  private boolean awaitsToken;
   private long pauseMillis = FIRST_PAUSE_MILLIS;
 
   RetryRounds(Nodes nodes) {
@@ -56,8 +58,14 @@ final class RetryRounds {
    * tried in this round.
    */
   Duration next(BrokerClientException failure) {
+    awaitsToken = failure.isTokenFailure();
+    if (mayReauthenticate(failure)) {
+      hasReauthenticated = true;
+      nodes.failed(failure.node()); // a new certificate needs a new connection
+      return Duration.ZERO;
+    }
     // A node that requests a backoff is healthy, so retry on the same node.
-    if (!failure.wantsPause()) {
+    if (!failure.wantsPause() && !awaitsToken) {
       nodes.failed(failure.node());
       timeouts += failure.code() == Code.DEADLINE_EXCEEDED ? 1 : 0;
       if (++failed < nodes.count()) {
@@ -74,11 +82,22 @@ final class RetryRounds {
    * after a round.
    */
   boolean shouldFailFast() {
-    return !nodes.haveResponded() && timeouts == 0;
+    return !nodes.haveResponded() && timeouts == 0 && !awaitsToken;
+  }
+
+  /** Returns whether the call is known to have had no effect and may succeed if retried. */
+  boolean isSafeToRetry(BrokerClientException failure) {
+    return failure.wantsPause() || failure.neverSent() || mayReauthenticate(failure);
+  }
+
+  /** A rejected credential is retried once, because it may have been replaced since it was read. */
+  private boolean mayReauthenticate(BrokerClientException failure) {
+    return failure.code() == Code.UNAUTHENTICATED && !hasReauthenticated;
   }
 
   /** Resets the retry state after a successful call. */
   void reset() {
+    hasReauthenticated = false;
     failed = 0;
     timeouts = 0;
     pauseMillis = FIRST_PAUSE_MILLIS;

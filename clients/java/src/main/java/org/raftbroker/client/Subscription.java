@@ -130,7 +130,8 @@ public final class Subscription implements AutoCloseable {
     BrokerClientException failure = BrokerClientException.of(broken, node);
     nodes.report(ClientEvent.broken(METHOD, failure));
     boolean ended = broken.getStatus().isOk(); // a node may close a stream without an error
-    if (options.resumeFor().isZero() || !(ended || failure.isOutage() || failure.isSafeToRetry())) {
+    if (options.resumeFor().isZero()
+        || !(ended || failure.isOutage() || new RetryRounds(nodes).isSafeToRetry(failure))) {
       throw failure;
     }
     options.listener().lost(node, failure);
@@ -150,7 +151,7 @@ public final class Subscription implements AutoCloseable {
       } catch (StatusRuntimeException e) {
         BrokerClientException failure = BrokerClientException.of(e, candidate);
         nodes.report(ClientEvent.broken(METHOD, failure));
-        if (closed || !(failure.isOutage() || failure.isSafeToRetry())) {
+        if (closed || !(failure.isOutage() || search.isSafeToRetry(failure))) {
           throw failure;
         }
         TimeUnit.NANOSECONDS.sleep(search.next(failure).toNanos());

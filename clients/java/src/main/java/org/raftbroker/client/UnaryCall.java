@@ -65,7 +65,7 @@ record UnaryCall<Q, A>(
 
   private void failed(BrokerClientException failure) {
     boolean again =
-        failure.isSafeToRetry() || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
+        search.isSafeToRetry(failure) || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
     if (!again) {
       if (failure.isOutage()) {
         nodes.failed(failure.node()); // so that the next call uses another node

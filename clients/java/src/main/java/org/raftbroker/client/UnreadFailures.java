@@ -15,6 +15,7 @@ final class UnreadFailures {
   private static final class Tally {
     final Throwable first;
     long count;
+    boolean isInDoubt;
 
     Tally(Throwable first) {
       this.first = first;
@@ -26,8 +27,10 @@ final class UnreadFailures {
     Tally unread = tally;
     tally = null;
     if (unread != null && unread.count > 0) {
-      throw BrokerClientException.withPrefix(
-          unread.count + " of the publisher's messages failed; first error: ", unread.first);
+      BrokerClientException failure =
+          BrokerClientException.withPrefix(
+              unread.count + " of the publisher's messages failed; first error: ", unread.first);
+      throw unread.isInDoubt ? failure.inDoubt() : failure;
     }
   }
 
@@ -45,6 +48,8 @@ final class UnreadFailures {
             tally = new Tally(failure);
           }
           tally.count++;
+          tally.isInDoubt |=
+              failure instanceof BrokerClientException e && e.isOutage() && !e.neverSent();
           countedIn = tally;
         }
       }

@@ -268,7 +268,7 @@ public final class Worker implements AutoCloseable {
       return;
     }
     nodes.report(ClientEvent.broken(METHOD, why));
-    if (FATAL.contains(why.code())) {
+    if (FATAL.contains(why.code()) && !search().isSafeToRetry(why)) {
       end(why);
     } else if (draining && batches.isEmpty()) {
       end(null);

@@ -20,7 +20,9 @@ class NodesTest {
   private static Nodes nodes(String... addresses) {
     return new Nodes(
         List.of(addresses),
-        address -> Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build(),
+        address ->
+            new Connection(
+                Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build(), null),
         event -> {});
   }
 
@@ -73,7 +75,7 @@ class NodesTest {
   /** Connects to a node and waits until the channel reaches the given state. */
   private static void await(Nodes nodes, String address, ConnectivityState wanted)
       throws InterruptedException {
-    ManagedChannel channel = nodes.channel(address);
+    ManagedChannel channel = nodes.channel(address).current();
     for (ConnectivityState now = channel.getState(true);
         now != wanted;
         now = channel.getState(true)) {

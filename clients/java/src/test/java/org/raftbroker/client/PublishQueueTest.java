@@ -111,7 +111,7 @@ final class PublishQueueTest {
       arrived.forEach(Runnable::run);
       arrived.clear();
       if (random.nextInt(20) == 0) {
-        queue.rewind();
+        cut();
         results.clear();
         fenced.clear();
         sent = 0;
@@ -292,6 +292,136 @@ final class PublishQueueTest {
     assertThat(queue.all()).containsExactlyInAnyOrder(due, paused, queued, inFlight);
   }
 
+  @Test
+  void startsSlowlyAfterABrokenCallAndWidensWithResultsAndTime() {
+    for (int i = 0; i < 20; i++) {
+      add("a", 10_000);
+    }
+    send();
+
+    cut();
+
+    assertThat(send()).containsExactly("a1");
+    assertThat(queue.takeFrame(any -> 0)).isNull();
+    queue.takeInFlight(1);
+    assertThat(send()).containsExactly("a2", "a3");
+    queue.resume(0);
+    queue.resume(Duration.ofMillis(249).toNanos());
+    assertThat(queue.takeFrame(any -> 0)).isNull();
+    queue.resume(Duration.ofMillis(250).toNanos());
+    assertThat(send()).containsExactly("a4", "a5", "a6");
+  }
+
+  @Test
+  void retriesStartSlowlyTooButLeaveRoomForOtherSubjects() {
+    add("a", 10_000);
+    add("a", 10_000);
+    send();
+    reject(1, 0);
+    reject(2, 0);
+    add("b", 10_000);
+
+    cut();
+    queue.resume(0);
+
+    assertThat(send()).containsExactly("resume a", "a1", "b3");
+  }
+
+  @Test
+  void subjectsOfABrokenCallGoLast() {
+    add("a");
+    send();
+    add("a");
+    add("b");
+
+    cut();
+    add("c");
+
+    assertThat(send()).containsExactly("b3", "a1", "a2", "c4");
+  }
+
+  @Test
+  void largeMessageFailsAloneAfterBreakingFourCallsThatStoredNothing() {
+    add("a");
+    PendingPublish large = add("a", 100_000);
+    send();
+    add("a");
+    add("b");
+    queue.complete(queue.takeInFlight(1), 1);
+    cut();
+
+    for (int i = 0; i < 4; i++) {
+      assertThat(send()).containsExactly("a2");
+      cut();
+    }
+
+    assertThat(failureOf(large)).hasMessageContaining("proxy");
+    assertThat(send()).containsExactly("b4", "a3");
+  }
+
+  @Test
+  void outageDoesNotFailALargeMessage() {
+    PendingPublish large = add("a", 100_000);
+
+    for (int i = 0; i < 10; i++) {
+      boolean wasAccepted = i % 2 == 0;
+      send();
+      queue.onBroken(error(Code.UNAVAILABLE, wasAccepted ? "SHUTTING_DOWN" : "", ""), wasAccepted);
+      queue.rewind();
+    }
+
+    assertThat(large.id).isNotDone();
+  }
+
+  @Test
+  void onlyAMessageOfABrokenCallMayHaveBeenStored() {
+    PendingPublish interrupted = add("a");
+    send();
+    cut();
+    PendingPublish declined = add("a");
+    send();
+    BrokerClientException denial = error(Code.UNAUTHENTICATED, "CREDENTIAL_INVALID", "");
+
+    queue.onBroken(denial, false);
+    queue.all().forEach(message -> message.fail(denial));
+
+    assertThat(failureOf(interrupted).isOutage()).isTrue();
+    assertThat(failureOf(declined).isOutage()).isFalse();
+  }
+
+  @Test
+  void shedsOnlyStalledMessagesOfPausedSubjects() {
+    PendingPublish overtaken = add("a");
+    add("b");
+    send();
+    reject(1, 0);
+    queue.complete(queue.takeInFlight(2), 1);
+    PendingPublish later = add("a");
+    PendingPublish other = add("b");
+    long stalledNanos = Duration.ofSeconds(10).toNanos();
+
+    queue.shed(stalledNanos - 1, false);
+    assertThat(overtaken.id).isNotDone();
+
+    queue.shed(stalledNanos, true);
+    assertThat(failureOf(overtaken).reason()).isEqualTo("NO_QUORUM");
+    assertThat(later.id).isNotDone();
+
+    queue.shed(stalledNanos, false);
+    assertThat(later.id).isCompletedExceptionally();
+    assertThat(other.id).isNotDone();
+  }
+
+  private void cut() {
+    queue.onBroken(error(Code.UNAVAILABLE, "", "RST_STREAM"), true);
+    queue.rewind();
+  }
+
+  private static BrokerClientException failureOf(PendingPublish message) {
+    assertThat(message.id).isCompletedExceptionally();
+    return (BrokerClientException) message.id.handle((id, failure) -> failure).join();
+  }
+
   private PendingPublish add(String subject) {
     return add(subject, 0);
   }
@@ -299,7 +429,7 @@ final class PublishQueueTest {
   private PendingPublish add(String subject, int bodyBytes) {
     var request = PublishRequest.newBuilder().setSubject(subject).setIdempotencyKey("" + ++calls);
     request.setBody(ByteString.copyFrom(new byte[bodyBytes]));
-    var times = new Timeouts(Duration.ZERO, Duration.ZERO, Duration.ZERO);
+    var times = new Timeouts(Duration.ofMinutes(1), Duration.ZERO, Duration.ZERO);
     var message = new PendingPublish(request.build(), calls, 0, times);
     queue.add(message);
     return message;
@@ -308,6 +438,7 @@ final class PublishQueueTest {
   private void reject(long sequence, long untilNanos) {
     PendingPublish message = queue.takeInFlight(sequence);
     message.rejections++;
+    message.lastRejection = error(Code.UNAVAILABLE, "NO_QUORUM", "");
     queue.pause(message, untilNanos);
   }
 

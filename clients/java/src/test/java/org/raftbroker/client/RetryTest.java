@@ -9,7 +9,9 @@ import com.google.protobuf.ByteString;
 import com.google.rpc.Code;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -115,7 +117,7 @@ class RetryTest {
 
   @Test
   void publisherRetriesWithTheSameGeneratedKeys() throws Exception {
-    try (FailingNode one = FailingNode.failing(1, NO_QUORUM);
+    try (FailingNode one = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         FailingNode two = FailingNode.failing(1, NO_QUORUM);
         BrokerClient client =
             BrokerClient.builder(one.address(), two.address()).timeout(TIMEOUT).build();
@@ -123,7 +125,7 @@ class RetryTest {
       assertThat(get(publisher.publish("orders", BODY))).isEqualTo(1);
 
       List<String> keys = Stream.concat(one.keys().stream(), two.keys().stream()).toList();
-      assertThat(keys).hasSize(3).doesNotContain("").containsOnly(keys.get(0));
+      assertThat(keys).hasSizeGreaterThan(2).doesNotContain("").containsOnly(keys.get(0));
     }
   }
 
@@ -212,6 +214,28 @@ class RetryTest {
       assertThat(failure(client.reserve("orders", 10)).reason()).isEqualTo(reason);
 
       assertThat(two.calls()).isZero();
+    }
+  }
+
+  @Test
+  void rejectedCredentialIsRetriedOnce() throws Exception {
+    var denial = com.google.rpc.Status.newBuilder().setCode(Code.UNAUTHENTICATED_VALUE).build();
+    try (FailingNode node = FailingNode.failing(3, denial);
+        BrokerClient client = withoutRetries(node.address())) {
+      assertThat(failure(client.reserve("orders", 1)).isOutage()).isFalse();
+
+      assertThat(get(client.reserve("orders", 1))).isOne();
+    }
+  }
+
+  @Test
+  void failureOfTheTokenProviderIsRetriedBeforeTheFirstResponse() throws Exception {
+    Iterator<Optional<String>> tokens =
+        List.of(Optional.<String>empty(), Optional.of("key")).iterator();
+    try (FailingNode node = FailingNode.serving();
+        BrokerClient client =
+            BrokerClient.builder(node.address()).token(() -> tokens.next().orElseThrow()).build()) {
+      assertThat(get(client.reserve("orders", 1))).isOne();
     }
   }
 

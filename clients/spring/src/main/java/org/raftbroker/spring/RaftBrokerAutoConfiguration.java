@@ -1,11 +1,14 @@
 package org.raftbroker.spring;
 
+import io.grpc.ChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import io.micrometer.observation.ObservationRegistry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import org.raftbroker.client.BrokerClient;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -41,12 +44,11 @@ public final class RaftBrokerAutoConfiguration {
             .timeout(properties.timeout());
     meters.ifAvailable(present -> client.observe(present::record));
     if (properties.sslBundle() != null) {
-      SslManagerBundle managers = ssl.getObject().getBundle(properties.sslBundle()).getManagers();
-      client.credentials(
-          TlsChannelCredentials.newBuilder()
-              .trustManager(managers.getTrustManagers())
-              .keyManager(managers.getKeyManagers())
-              .build());
+      SslBundles bundles = ssl.getObject();
+      var bundle = new AtomicReference<>(bundles.getBundle(properties.sslBundle()));
+      bundles.addBundleUpdateHandler(properties.sslBundle(), bundle::set);
+      client.reloadingCredentials(
+          () -> credentials(Objects.requireNonNull(bundle.get()).getManagers()));
     }
     String token = properties.token();
     Path tokenFile = properties.tokenFile();
@@ -57,6 +59,13 @@ public final class RaftBrokerAutoConfiguration {
       client.token(() -> read(tokenFile));
     }
     return client.build();
+  }
+
+  private static ChannelCredentials credentials(SslManagerBundle managers) {
+    return TlsChannelCredentials.newBuilder()
+        .trustManager(managers.getTrustManagers())
+        .keyManager(managers.getKeyManagers())
+        .build();
   }
 
   private static String read(Path tokenFile) {

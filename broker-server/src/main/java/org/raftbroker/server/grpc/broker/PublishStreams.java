@@ -178,7 +178,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     void start() {
       unwatch = caller.watch(() -> {}, this::end); // permissions are checked per message
 
-      call.sendHeaders(new Metadata());
+      Metadata headers = new Metadata();
+      headers.put(RESULTS, isUnordered ? "unordered" : "ordered");
+      call.sendHeaders(headers);
       if (isUnordered) {
         sendHeartbeat();
       }

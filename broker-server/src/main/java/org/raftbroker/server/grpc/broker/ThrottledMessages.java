@@ -38,6 +38,12 @@ final class ThrottledMessages {
   /** Below the default timeout of the 1.3 libraries, which do not say how long they wait. */
   private static final Duration DEFAULT_UNORDERED_WAIT = Duration.ofSeconds(25);
 
+  /** How long a tenant may keep a stream of calls from reading other subjects' messages. */
+  private static final Duration MAX_BLOCKING = Duration.ofSeconds(1);
+
+  /** A maximum wait from which the sender is a bulk load, which prefers backpressure to errors. */
+  private static final Duration BULK_WAIT = Duration.ofDays(1);
+
   private final Quotas quotas;
   private final Caller caller;
   private final InboundFlow inbound;
@@ -150,9 +156,14 @@ final class ThrottledMessages {
    * because it also fences the subjects of overdue messages.
    */
   @Nullable Released poll() {
-    for (Queue<Slice> queue : queueByTenant.values()) {
+    for (var entry : queueByTenant.entrySet()) {
+      Queue<Slice> queue = entry.getValue();
       Slice slice = queue.element();
-      slice.fenceIfOverdue();
+      boolean blocksOtherSubjects = !entry.getKey().isEmpty() && isFull();
+      if (blocksOtherSubjects && slice.maxWait.compareTo(BULK_WAIT) < 0) {
+        slice.fenceAfter(MAX_BLOCKING);
+      }
+      slice.fenceAfter(slice.maxWait);
       if (slice.isPaid || slice.isFenced()) {
         queue.remove();
         queueByTenant.values().removeIf(Queue::isEmpty);
@@ -222,8 +233,8 @@ final class ThrottledMessages {
           + subjects.stream().mapToLong(subject -> SUBJECT_BYTES + subject.name().length()).sum();
     }
 
-    void fenceIfOverdue() {
-      if (!isPaid && maxWait.minusNanos(System.nanoTime() - arrivedNanos).isNegative()) {
+    void fenceAfter(Duration wait) {
+      if (!isPaid && wait.minusNanos(System.nanoTime() - arrivedNanos).isNegative()) {
         BrokerException cause = cost.rejection(ThrottledMessages.this);
         subjects.forEach(subject -> fence.fence(subject, cause));
       }

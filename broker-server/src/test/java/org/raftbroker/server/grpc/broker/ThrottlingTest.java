@@ -135,10 +135,24 @@ final class ThrottlingTest {
         .containsOnly("1=1", "3=2");
   }
 
+  /** Regression test: the stream stopped reading, so calls on other subjects timed out. */
+  @Test
+  void tenantThatFillsAStreamOfCallsIsRejectedSoThatOtherSubjectsPass() throws Exception {
+    node.setTenants(tenant().setBytesPerSecond(1).build());
+    var requests = open(node.channel(), "unordered");
+
+    Collections.nCopies(20, frameOfBytes("tenant.a", 1 << 19).setMaxWaitMillis(600_000).build())
+        .forEach(requests::onNext);
+    requests.onNext(frame("free", 1));
+
+    Awaitility.await().atMost(TIMEOUT).until(() -> node.requests.published.get() == 1);
+    assertThat(take(21)).filteredOn(PublishResult::hasError).hasSize(20);
+  }
+
   @Test
   void throttledUploadsStayAtTheirSendersAndDoNotDelayOtherClients() {
     node.setTenants(tenant().setBytesPerSecond(1).build());
-    var large = frameOfBytes("tenant.a", 1 << 20).build();
+    var large = frameOfBytes("tenant.a", 1 << 20).setMaxWaitMillis(Integer.MAX_VALUE).build();
     for (int stream = 0; stream < 60; stream++) {
       open(proxied("greedy" + stream % 3, "0", "0"), "unordered").onNext(large);
     }

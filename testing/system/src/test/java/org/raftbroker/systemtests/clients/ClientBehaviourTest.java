@@ -167,6 +167,26 @@ class ClientBehaviourTest {
     assertThat(client.await("finished " + group + ".second", 20)).containsOnly("true");
   }
 
+  /** Regression test: other subjects waited until the rejected messages had timed out. */
+  @Test
+  void rejectedSubjectDoesNotKeepTheWindowFull() {
+    setQuota(Tenant.newBuilder().setMaxSubjects(1));
+    assertThat(client.publish(group + ".first", "a")).isEqualTo("1");
+    Duration timeout = Duration.ofSeconds(12);
+    client.connect(address(1), timeout, "");
+    long began = System.nanoTime();
+
+    for (int tag = 0; tag < 18; tag++) {
+      client.send("track", group + ".second", tag, 1 << 20);
+      client.send("track", subject, tag, 0);
+    }
+
+    assertThat(client.await("tracked " + subject, 18)).allMatch(line -> line.endsWith(" stored"));
+    assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(timeout);
+    setQuota(Tenant.newBuilder().setMaxSubjects(2));
+    assertThat(client.await("tracked " + group + ".second", 18).get(0)).contains("quota");
+  }
+
   @Test
   void rejectedPublishFailsAtItsDeadlineAndIsNotSentAgain() {
     setQuota(Tenant.newBuilder().setMaxSubjects(1));

@@ -6,9 +6,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -97,6 +100,13 @@ class ClientsTest {
       }
       admin.groups().delete("rendering").join();
     }
+  }
+
+  @TestFactory
+  Stream<DynamicTest> nodePackageWorksInEachKindOfProject() throws Exception {
+    ClientProgram.build("node");
+
+    return Shell.checksOf("clients/node/check-consumers");
   }
 
   @Test

@@ -52,8 +52,8 @@ import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * A three-node cluster with its clients, secured with certificates from {@code brokerctl certs} and
- * two token issuers. Not thread-safe.
+ * A cluster with its clients, secured with certificates from {@code brokerctl certs} and two token
+ * issuers. Not thread-safe.
  */
 final class SecuredCluster implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -70,6 +70,11 @@ final class SecuredCluster implements AutoCloseable {
   }
 
   SecuredCluster(Path directory, String name, UnaryOperator<NodePlace> change)
+      throws IOException, JOSEException {
+    this(directory, name, change, ClusterSpec.DEFAULT);
+  }
+
+  SecuredCluster(Path directory, String name, UnaryOperator<NodePlace> change, ClusterSpec spec)
       throws IOException, JOSEException {
     certs = directory.resolve("certs");
     kubernetes = new KubernetesApi(directory.resolve("kubernetes"));
@@ -93,7 +98,7 @@ final class SecuredCluster implements AutoCloseable {
         """;
     nodes =
         LocalCluster.startEach(
-            ClusterSpec.DEFAULT,
+            spec,
             directory,
             TestLogs.directory(name),
             change,

@@ -15,7 +15,7 @@ import org.awaitility.Awaitility;
  *
  * <pre>
  * connect ADDRESSES TIMEOUT_MS SECRETS  Creates the client. SECRETS is empty, or a directory that
- *                                       contains ca.crt, tls.crt, tls.key and token.
+ *                                       contains ca.crt, tls.crt, tls.key and maybe token.
  * close -                               Closes the client.
  * trace TRACEPARENT                     Sets the trace context for later calls.
  * publish SUBJECT BODY KEY EXPIRES_MS   Publishes a message and returns its ID.
@@ -27,6 +27,9 @@ import org.awaitility.Awaitility;
  *                                       flush, close, or client to close only the client.
  * fire SUBJECT COUNT                    Publishes the bodies 1 to COUNT without awaiting them. Uses
  *                                       a publisher only if the client's publish method blocks.
+ * track SUBJECT TAG PADDING             Streams TAG and PADDING spaces on a long-lived publisher.
+ *                                       Later prints "tracked SUBJECT TAG", and "stored", "rejected
+ *                                       ERROR" or, if it may have been stored, "unknown ERROR".
  * start SUBJECT COUNT BYTES             Starts concurrent publishes, each of which then prints
  *                                       "finished SUBJECT SUCCEEDED".
  * awkward SUBJECT                       Checks that the client rejects data it cannot send

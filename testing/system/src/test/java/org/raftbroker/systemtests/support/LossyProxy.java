@@ -9,9 +9,12 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A proxy in front of one node that can drop the node's responses: the node has processed a
@@ -31,6 +34,7 @@ public final class LossyProxy implements AutoCloseable {
   // Connections are numbered in accept order; those up to this number drop all traffic.
   private volatile int lastSilent;
   private volatile int accepted;
+  private volatile @Nullable Random cuts;
 
   public LossyProxy(int nodePort) {
     this.nodePort = nodePort;
@@ -69,6 +73,17 @@ public final class LossyProxy implements AutoCloseable {
     lastSilent = accepted;
   }
 
+  /** Closes each new connection after 100 kB to 1 MB in one direction, or after 1 to 5 s. */
+  public void cutAtRandom(long seed) {
+    cuts = new Random(seed);
+  }
+
+  /** Closes the open connections. New connections receive their responses. */
+  public synchronized void disconnect() {
+    sockets.forEach(LossyProxy::close);
+    losesResponses = false;
+  }
+
   /** Routes new connections to another node, like a Kubernetes Service. */
   public void routeTo(int otherPort) {
     nodePort = otherPort;
@@ -86,26 +101,36 @@ public final class LossyProxy implements AutoCloseable {
       try {
         Socket client = server.accept();
         Socket node = new Socket(InetAddress.getLoopbackAddress(), nodePort);
+        client.setTcpNoDelay(true);
+        node.setTcpNoDelay(true);
         accepted = number;
         synchronized (this) {
           sockets.add(client);
           sockets.add(node);
         }
-        start(() -> pump(client, node, false, number));
-        start(() -> pump(node, client, true, number));
+        Random random = cuts;
+        long maxBytes = random == null ? Long.MAX_VALUE : random.nextInt(100_000, 1_000_000);
+        if (random != null) {
+          CompletableFuture.delayedExecutor(random.nextInt(1_000, 5_000), TimeUnit.MILLISECONDS)
+              .execute(() -> close(client));
+        }
+        start(() -> pump(client, node, false, number, maxBytes));
+        start(() -> pump(node, client, true, number, maxBytes));
       } catch (IOException cutOrNodeGone) {
         // The client sees a closed connection.
       }
     }
   }
 
-  private void pump(Socket from, Socket to, boolean responses, int number) {
+  private void pump(Socket from, Socket to, boolean responses, int number, long maxBytes) {
+    long left = maxBytes;
     byte[] buffer = new byte[BUFFER_BYTES];
     try (from;
         to) {
       InputStream in = from.getInputStream();
       OutputStream out = to.getOutputStream();
-      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+      for (int n = in.read(buffer); n >= 0 && n <= left; n = in.read(buffer)) {
+        left -= n;
         if (number > lastSilent && !(responses && losesResponses)) {
           LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(n) / bytesPerSecond);
           transferred.addAndGet(n);

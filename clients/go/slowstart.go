@@ -1,0 +1,45 @@
+package raftbroker
+
+import "time"
+
+const (
+	initialBytes   = 16 << 10
+	unlimitedBytes = 1 << 40
+	// The limit also doubles after stallInterval without a result, which an unavailable shard delays.
+	stallInterval = 250 * time.Millisecond
+)
+
+// slowStart limits the bytes in flight after a broken stream, so that results arrive before a proxy can end the next
+// stream too. As in TCP (RFC 5681), the limit doubles with each round trip. Rejected messages are counted separately,
+// because they may be rejected again.
+type slowStart struct {
+	limit, firstAttemptBytes, retryBytes int64
+	widenedAt                            time.Time
+}
+
+func (s *slowStart) allows(message *Pending) bool {
+	used := *s.counterOf(message)
+	return used == 0 || used+message.bytes <= s.limit
+}
+
+func (s *slowStart) onSent(message *Pending) { *s.counterOf(message) += message.bytes }
+
+func (s *slowStart) onResult(message *Pending, now time.Time) {
+	*s.counterOf(message) -= message.bytes
+	s.limit, s.widenedAt = s.limit+message.bytes, now
+}
+
+func (s *slowStart) onTick(now time.Time) {
+	if s.firstAttemptBytes+s.retryBytes == 0 {
+		s.widenedAt = now
+	} else if now.Sub(s.widenedAt) >= stallInterval {
+		s.limit, s.widenedAt = min(2*s.limit, unlimitedBytes), now
+	}
+}
+
+func (s *slowStart) counterOf(message *Pending) *int64 {
+	if message.wasRejected {
+		return &s.retryBytes
+	}
+	return &s.firstAttemptBytes
+}

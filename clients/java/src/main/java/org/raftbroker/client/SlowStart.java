@@ -1,0 +1,66 @@
+package org.raftbroker.client;
+
+import java.time.Duration;
+
+/**
+ * Limits the bytes in flight after a broken stream, so that results arrive before a proxy can end
+ * the next stream too. As in TCP (RFC 5681), the limit doubles with each round trip. Rejected
+ * messages are counted separately, because they may be rejected again. Not thread-safe.
+ */
+final class SlowStart {
+  private static final long INITIAL_BYTES = 16 * 1024;
+  private static final long UNLIMITED = 1L << 40;
+
+  /** The limit also doubles after this long without a result, which an unavailable shard delays. */
+  private static final Duration STALL = Duration.ofMillis(250);
+
+  private long limit = UNLIMITED;
+  private long firstAttemptBytes;
+  private long retryBytes;
+  private boolean hasNewResults;
+  private long widenedNanos;
+
+  void restart() {
+    limit = INITIAL_BYTES;
+    hasNewResults = true;
+  }
+
+  /** Returns whether a message may follow those in flight, and {@code plannedBytes} of its kind. */
+  boolean allows(PendingPublish message, long plannedBytes) {
+    long used = plannedBytes + (message.rejections > 0 ? retryBytes : firstAttemptBytes);
+    return used == 0 || used + message.bytes() <= limit;
+  }
+
+  void onSent(PendingPublish message) {
+    count(message, message.bytes());
+  }
+
+  void onResult(PendingPublish message) {
+    count(message, -message.bytes());
+    limit += message.bytes();
+    hasNewResults = true;
+  }
+
+  void onStreamEnded() {
+    firstAttemptBytes = 0;
+    retryBytes = 0;
+  }
+
+  void onTick(long nowNanos) {
+    if (hasNewResults || firstAttemptBytes + retryBytes == 0) {
+      hasNewResults = false;
+      widenedNanos = nowNanos;
+    } else if (nowNanos - widenedNanos >= STALL.toNanos()) {
+      limit = Math.min(2 * limit, UNLIMITED);
+      widenedNanos = nowNanos;
+    }
+  }
+
+  private void count(PendingPublish message, int bytes) {
+    if (message.rejections > 0) {
+      retryBytes += bytes;
+    } else {
+      firstAttemptBytes += bytes;
+    }
+  }
+}

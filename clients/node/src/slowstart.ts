@@ -1,0 +1,46 @@
+export const INITIAL_BYTES = 16 << 10;
+
+/** The limit also doubles after this long without a result, which an unavailable shard delays. */
+const STALL_MILLIS = 250;
+
+interface Message {
+  readonly bytes: number;
+  readonly wasRejected?: boolean;
+}
+
+/**
+ * Limits the bytes in flight after a broken stream, so that results arrive before a proxy can end
+ * the next stream too. As in TCP (RFC 5681), the limit doubles with each round trip. Rejected
+ * messages are counted separately, because they may be rejected again.
+ */
+export class SlowStart {
+  retryBytes = 0;
+  private firstAttemptBytes = 0;
+  private widenedAt = 0;
+
+  constructor(public limit = Infinity) {}
+
+  trySend({ bytes, wasRejected }: Message): boolean {
+    const counter = wasRejected ? "retryBytes" : "firstAttemptBytes";
+    if (this[counter] > 0 && this[counter] + bytes > this.limit) {
+      return false;
+    }
+    this[counter] += bytes;
+    return true;
+  }
+
+  onResult({ bytes, wasRejected }: Message, now: number): void {
+    this[wasRejected ? "retryBytes" : "firstAttemptBytes"] -= bytes;
+    this.limit += bytes;
+    this.widenedAt = now;
+  }
+
+  onTick(now: number): void {
+    if (this.firstAttemptBytes + this.retryBytes === 0) {
+      this.widenedAt = now;
+    } else if (now - this.widenedAt >= STALL_MILLIS) {
+      this.limit *= 2;
+      this.widenedAt = now;
+    }
+  }
+}

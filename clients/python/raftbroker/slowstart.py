@@ -1,0 +1,38 @@
+"""Flow control after a broken publish stream."""
+
+INITIAL_BYTES = 16 << 10
+UNLIMITED_BYTES = 1 << 40
+
+_STALL = 0.25
+"""The limit also doubles after this many seconds without a result, which an unavailable shard delays."""
+
+
+class SlowStart:
+    """Limits the bytes in flight after a broken stream, so that results arrive before a proxy can end the next stream
+    too. As in TCP (RFC 5681), the limit doubles with each round trip. Rejected messages are counted separately, because
+    they may be rejected again."""
+
+    def __init__(self, limit: int) -> None:
+        self.limit = limit
+        self._bytes = {False: 0, True: 0}  # by is_retry
+        self._widened_at = 0.0
+
+    @property
+    def retry_bytes(self) -> int:
+        return self._bytes[True]
+
+    def try_send(self, size: int, is_retry: bool) -> bool:
+        if (used := self._bytes[is_retry]) and used + size > self.limit:
+            return False
+        self._bytes[is_retry] += size
+        return True
+
+    def on_result(self, size: int, is_retry: bool, now: float) -> None:
+        self._bytes[is_retry] -= size
+        self.limit, self._widened_at = self.limit + size, now
+
+    def on_tick(self, now: float) -> None:
+        if not any(self._bytes.values()):
+            self._widened_at = now
+        elif now - self._widened_at >= _STALL:
+            self.limit, self._widened_at = min(2 * self.limit, UNLIMITED_BYTES), now
