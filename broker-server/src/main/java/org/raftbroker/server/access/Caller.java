@@ -59,6 +59,7 @@ public record Caller(
 
   public void require(Action action, SubjectPattern subjects) {
     if (!access.policy.get().allows(principal, action, subjects)) {
+      requireCredential(); // a revoked key loses its permissions before its streams end
       String who = principal.name();
       String verb = action.name().toLowerCase(Locale.ROOT);
       throw new BrokerException(

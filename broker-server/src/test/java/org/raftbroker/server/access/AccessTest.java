@@ -16,6 +16,8 @@ import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ApiKey;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.cluster.CurrentMap;
@@ -88,6 +90,8 @@ class AccessTest {
 
     assertThat(streamErrors).containsExactly(Reason.CREDENTIAL_EXPIRED);
     assertThatThrownBy(caller::requireCredential).hasMessageContaining("revoked");
+    assertThatThrownBy(() -> caller.require(Action.ADMINISTER, Subject.accepted("other")))
+        .returns(Reason.CREDENTIAL_EXPIRED, BrokerException::reasonOf);
     assertRejected(withKey("rbk_a"), Reason.CREDENTIAL_INVALID);
   }
 
