@@ -166,7 +166,7 @@ services:
     command: [envoy, --config-path, /etc/envoy/front.yaml, --concurrency, "2", --disable-hot-restart, --reject-unknown-dynamic-fields]
     ports: ["127.0.0.1:8443:8443"]
     volumes:
-      - ../deploy/envoy:/etc/envoy:ro
+      - ../deploy/helm/envoy:/etc/envoy:ro
       - envoy-tls:/etc/envoy-tls:ro
       - envoy-contract:/etc/envoy-contract:ro
     healthcheck:
@@ -215,8 +215,8 @@ services:
     ports: ["127.0.0.1:3000:3000"]
     volumes:
       - grafana:/var/lib/grafana
-      - ../deploy/grafana/provisioning:/etc/grafana/provisioning:ro
-      - ../deploy/grafana:/etc/raftbroker-dashboards:ro
+      - ../deploy/helm/grafana/provisioning:/etc/grafana/provisioning:ro
+      - ../deploy/helm/grafana:/etc/raftbroker-dashboards:ro
     healthcheck:
       test: [CMD, curl, --fail, --silent, --output, /dev/null, "http://127.0.0.1:3000/api/health"]
       interval: 5s
@@ -233,7 +233,7 @@ configs:
   prometheus:
     file: prometheus.yaml
   rules:
-    file: ../deploy/prometheus/raftbroker.rules.yaml
+    file: ../deploy/helm/prometheus/raftbroker.rules.yaml
 
 volumes:
   n1:

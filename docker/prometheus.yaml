@@ -1,4 +1,4 @@
-# The Prometheus configuration for docker/compose.yaml: like deploy/prometheus/prometheus.yaml, but for the containers.
+# The Prometheus configuration for docker/compose.yaml: like deploy/helm/prometheus/prometheus.yaml, but for the containers.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

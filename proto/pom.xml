@@ -80,7 +80,7 @@
               <javaEnabled>false</javaEnabled>
               <incrementalCompilation>false</incrementalCompilation>
               <registerAsCompilationRoot>false</registerAsCompilationRoot>
-              <!-- Envoy needs this descriptor set for JSON transcoding (deploy/envoy). -->
+              <!-- Envoy needs this descriptor set for JSON transcoding (deploy/helm/envoy). -->
               <outputDescriptorFile>${project.basedir}/target/raftbroker.protoset</outputDescriptorFile>
               <outputDescriptorIncludeImports>true</outputDescriptorIncludeImports>
             </configuration>

@@ -1,5 +1,5 @@
 # Global rate limits shared by all Envoy instances. For each call, Envoy queries a rate limit service. Replaces the file
-# of the same name in deploy/envoy. The limits are configured in the service; service.yaml is an example.
+# of the same name in deploy/helm/envoy. The limits are configured in the service; service.yaml is an example.
 resources:
   - "@type": type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
     name: global-limits

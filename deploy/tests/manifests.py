@@ -36,7 +36,7 @@ class Manifests:
         if self.envoy:
             for source in named("envoy", self.pod["volumes"])["projected"]["sources"]:
                 self.files |= self.one("ConfigMap", source["configMap"]["name"])["data"]
-            self.files["front.yaml"] = (ROOT / "deploy/envoy/front.yaml").read_text()
+            self.files["front.yaml"] = (ROOT / "deploy/helm/envoy/front.yaml").read_text()
 
     def all(self, kind):
         return [o for o in self.objects if o["kind"] == kind]

@@ -95,7 +95,7 @@ def test_limits_precede_filters_that_parse(with_envoy):
 
 def test_chart_sets_publish_rate_without_restart():
     default, changed = chart("{}"), chart("envoy: {publishRate: {messagesPerSecond: 2000000, bytesPerSecond: 1GiB}}")
-    shipped = (ROOT / "deploy/envoy/publish-rate.yaml").read_text()
+    shipped = (ROOT / "deploy/helm/envoy/publish-rate.yaml").read_text()
     assert yaml.safe_load(default.files["publish-rate.yaml"]) == yaml.safe_load(shipped)
     assert re.findall(r'value: "(.*)"', changed.files["publish-rate.yaml"]) == ["2000000", "1GiB"]
     assert changed.stateful_set == default.stateful_set

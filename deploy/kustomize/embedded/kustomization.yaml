@@ -7,7 +7,7 @@ namespace: raftbroker
 
 resources:
   - rendered.yaml
-  - ../../envoy
+  - ../../helm/envoy
 
 # Settings as BROKER_ variables. Overlays can add more with behavior: merge. The name ends with a hash, so a change
 # restarts the nodes.

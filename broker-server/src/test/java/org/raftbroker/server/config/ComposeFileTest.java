@@ -192,7 +192,7 @@ class ComposeFileTest {
    */
   @Test
   void envoyAndPrometheusTargetTheBrokers() throws IOException {
-    String front = Files.readString(REPOSITORY.resolve("deploy/envoy/front.yaml"));
+    String front = Files.readString(REPOSITORY.resolve("deploy/helm/envoy/front.yaml"));
     String prometheus =
         Files.readString(compose.config(compose.service("prometheus"), PROMETHEUS_TARGET));
     List<String> scraped = new ArrayList<>();

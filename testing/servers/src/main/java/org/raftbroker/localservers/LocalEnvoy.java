@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * An Envoy on this machine, configured from {@code deploy/envoy}. Only the addresses and the
+ * An Envoy on this machine, configured from {@code deploy/helm/envoy}. Only the addresses and the
  * directories differ.
  *
  * @param nodePorts the gRPC ports of all nodes; a sidecar belongs to the first
@@ -50,7 +50,7 @@ public record LocalEnvoy(
     }
     Set<String> missing = new HashSet<>(changes.keySet());
     Files.createDirectories(directory);
-    try (var files = Files.newDirectoryStream(repository.resolve("deploy/envoy"), "*.yaml")) {
+    try (var files = Files.newDirectoryStream(repository.resolve("deploy/helm/envoy"), "*.yaml")) {
       for (Path file : files) {
         String text = Files.readString(file);
         if (!isSecured) {
@@ -64,7 +64,7 @@ public record LocalEnvoy(
       }
     }
     if (!missing.isEmpty()) {
-      throw new IllegalStateException("deploy/envoy does not have " + missing);
+      throw new IllegalStateException("deploy/helm/envoy does not have " + missing);
     }
     return List.of(
         "--config-path",

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
-/** A Prometheus on this machine, configured from {@code deploy/prometheus}. */
+/** A Prometheus on this machine, configured from {@code deploy/helm/prometheus}. */
 public record LocalPrometheus(int port, List<Integer> nodeHttpPorts) {
   private static final String RULES = "raftbroker.rules.yaml";
 
@@ -18,7 +18,7 @@ public record LocalPrometheus(int port, List<Integer> nodeHttpPorts) {
    */
   public List<String> configure(Path repository, Path directory, UnaryOperator<String> edit)
       throws IOException {
-    Path source = repository.resolve("deploy/prometheus");
+    Path source = repository.resolve("deploy/helm/prometheus");
     String targets =
         nodeHttpPorts.stream()
             .map(node -> "\"127.0.0.1:" + node + "\"")

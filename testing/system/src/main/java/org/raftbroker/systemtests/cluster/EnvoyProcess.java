@@ -91,7 +91,7 @@ public final class EnvoyProcess implements AutoCloseable {
   /**
    * Starts an Envoy, and waits until it accepts clients.
    *
-   * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
+   * @param bootstrap the name of a bootstrap file in {@code deploy/helm/envoy}
    * @param node the node to which a sidecar belongs
    * @param changes string replacements for the configuration files
    * @param directory the absolute path of the configuration directory; by default, certificates are

@@ -76,8 +76,8 @@ import org.raftbroker.systemtests.support.SteadyPublisher;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * Tests real nodes behind an Envoy configured from {@code deploy/envoy}: which calls Envoy admits,
- * how it rejects calls, and that no messages are lost or duplicated.
+ * Tests real nodes behind an Envoy configured from {@code deploy/helm/envoy}: which calls Envoy
+ * admits, how it rejects calls, and that no messages are lost or duplicated.
  */
 @Tag("system")
 @Isolated // timing-sensitive

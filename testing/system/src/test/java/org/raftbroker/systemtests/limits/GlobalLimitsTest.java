@@ -30,7 +30,8 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Tag("slow")
 class GlobalLimitsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
-  private static final Path NONE = Path.of("../..", "deploy", "envoy", "global-limits.yaml");
+  private static final Path NONE =
+      Path.of("../..", "deploy", "helm", "envoy", "global-limits.yaml");
   private static final Path COMPONENT = Path.of("../..", "deploy", "envoy-global-limits");
   private static final int LIMIT = 100;
   private static final int SECONDS = 10;

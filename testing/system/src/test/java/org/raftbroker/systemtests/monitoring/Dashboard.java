@@ -11,12 +11,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A dashboard in {@code deploy/grafana}.
+ * A dashboard in {@code deploy/helm/grafana}.
  *
  * @param variables the dashboard variables, as they appear in the file
  */
 public record Dashboard(String file, String uid, List<Yaml> variables, List<Panel> panels) {
-  private static final Path DIRECTORY = Path.of("../..", "deploy", "grafana");
+  private static final Path DIRECTORY = Path.of("../..", "deploy", "helm", "grafana");
   private static final Pattern LABEL_VALUES = Pattern.compile("label_values\\((.+), *(\\w+)\\)");
 
   public Dashboard {

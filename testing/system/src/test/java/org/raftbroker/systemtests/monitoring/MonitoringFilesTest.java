@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class MonitoringFilesTest {
   private static final Path ROOT = Path.of("../..");
   private static final Path RULE_TESTS =
-      ROOT.resolve("deploy/prometheus/raftbroker.rules.test.yaml");
+      ROOT.resolve("deploy/helm/prometheus/raftbroker.rules.test.yaml");
   private static final Pattern RECORD_NAME =
       Pattern.compile("job(_[a-z]+)*:(up|broker_[a-z_]+|jvm_[a-z_]+):[a-z0-9_]+");
   private static final Pattern ALERT_NAME = Pattern.compile("RaftBroker[A-Za-z0-9]+");

@@ -40,8 +40,8 @@ import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * Runs real nodes and a real Prometheus with the rules in {@code deploy/prometheus}. Checks that
- * all metrics and labels used by rules and dashboards exist, that a healthy cluster causes no
+ * Runs real nodes and a real Prometheus with the rules in {@code deploy/helm/prometheus}. Checks
+ * that all metrics and labels used by rules and dashboards exist, that a healthy cluster causes no
  * pages, and that the right alerts fire when nodes fail.
  */
 @Tag("system")

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A rule in {@code deploy/prometheus}.
+ * A rule in {@code deploy/helm/prometheus}.
  *
  * @param name the name of the alert or recorded metric
  * @param pending how long the condition must hold before the alert fires; empty if not set
@@ -23,7 +23,8 @@ public record Rule(
     ALERT
   }
 
-  public static final Path FILE = Path.of("../..", "deploy", "prometheus", "raftbroker.rules.yaml");
+  public static final Path FILE =
+      Path.of("../..", "deploy", "helm", "prometheus", "raftbroker.rules.yaml");
 
   public static List<Rule> all() {
     return Yaml.read(FILE).at("groups").items().stream()

@@ -1,6 +1,7 @@
 /**
- * Reads {@code deploy/prometheus} and {@code deploy/grafana} for tests: rules, dashboards, and the
- * metrics that their expressions use. Depends on neither the broker nor Prometheus.
+ * Reads {@code deploy/helm/prometheus} and {@code deploy/helm/grafana} for tests: rules,
+ * dashboards, and the metrics that their expressions use. Depends on neither the broker nor
+ * Prometheus.
  */
 @NullMarked
 package org.raftbroker.systemtests.monitoring;

@@ -8,5 +8,5 @@ datasources:
     url: $PROMETHEUS_URL
     isDefault: true
     jsonData:
-      # Matches the scrape interval in deploy/prometheus/prometheus.yaml; $__rate_interval is derived from it.
+      # Matches the scrape interval in deploy/helm/prometheus/prometheus.yaml; $__rate_interval is derived from it.
       timeInterval: 15s

@@ -1,6 +1,6 @@
 # Prometheus configuration for a ./quickstart cluster on the same machine. From the repository root:
 #
-#   prometheus --config.file=deploy/prometheus/prometheus.yaml --storage.tsdb.path=target/prometheus
+#   prometheus --config.file=deploy/helm/prometheus/prometheus.yaml --storage.tsdb.path=target/prometheus
 #
 # For other clusters, change the targets. See docs/operations/monitoring.md.
 global:

@@ -1,4 +1,4 @@
-# Loads the dashboards from deploy/grafana. Set RAFTBROKER_DASHBOARDS in Grafana's environment to the path of that
+# Loads the dashboards from deploy/helm/grafana. Set RAFTBROKER_DASHBOARDS in Grafana's environment to the path of that
 # directory.
 apiVersion: 1
 providers:
