@@ -1,5 +1,8 @@
 # docs/operations/kubernetes.md explains how to install and operate the chart.
 
+# For the condition of a parent chart's dependency. This chart does not read it.
+enabled: true
+
 # Number of nodes, at least 3. Before scaling down by one, remove the node with the highest ordinal with "brokerctl
 # cluster remove".
 replicas: 3
@@ -28,15 +31,15 @@ env: {}
 serviceAccountIssuer: https://kubernetes.default.svc.cluster.local
 
 certificates:
-  # Whether cert-manager creates and renews the broker-nodes and broker-proxy Secrets. If false, you must manage them.
+  # Whether cert-manager creates and renews the certificates. If false, you manage the broker-nodes and broker-proxy Secrets.
   certManager: false
   # With cert-manager: the certificate lifetime, and additional DNS names or addresses that clients use to reach the
   # cluster.
   duration: 2160h
   hosts: []
 
-# The persistent volume of each node. These values are immutable after installation. Prefer local SSDs: every publish
-# waits for an fsync.
+# The persistent volume of each node. To change the size later, see "Expand the volumes" in the guide. Prefer local
+# SSDs: every publish waits for an fsync.
 storage:
   size: 20Gi
   # Default: the cluster's default StorageClass.
@@ -50,8 +53,33 @@ resources:
 
 # Lets nodes share a machine, as on kind or minikube. They then fail together, so use it only for tests.
 oneMachine: false
+
+# These values apply to every pod: the nodes, the backup pods and the test pod.
+podLabels: {}
+podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+# Merged with the nodes' anti-affinity.
+affinity: {}
+priorityClassName: ""
+# The defaults meet the "restricted" Pod Security Standard. Any user ID works. If the platform assigns the IDs, as
+# OpenShift does, set podSecurityContext.enabled to false.
+podSecurityContext:
+  enabled: true
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  # By default, every start checks all files of the volume.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+containerSecurityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+# Any other pod field, such as {spec: {runtimeClassName: gvisor}}. Maps are merged, and lists are replaced.
+podTemplate: {}
+
+# The service account of the nodes and the backup pods. Annotations can give it a cloud identity for S3.
+serviceAccount:
+  annotations: {}
 
 # Reads each node's availability zone from its machine's topology.kubernetes.io/zone label. Disable this if you may not
 # create a ClusterRole; replica placement then ignores zones.

@@ -50,17 +50,16 @@ class Manifests:
 def run(*command, stdin="", env=None, allow_warnings=False):
     """Runs a command that must succeed, and returns its output. By default, deprecation warnings are errors."""
     result = subprocess.run(command, input=stdin, env=env, capture_output=True, text=True, timeout=120)
-    warnings = [line for line in result.stderr.splitlines() if "found symbolic link" not in line]
-    assert result.returncode == 0 and (allow_warnings or not warnings), result.stdout[-2000:] + result.stderr
+    assert result.returncode == 0 and (allow_warnings or not result.stderr), result.stdout[-2000:] + result.stderr
     return result.stdout
 
 
 @functools.cache
-def chart(values):
-    text = run("helm", "template", "broker", CHART, "--namespace", "messages", "--values", "-", stdin=values)
+def chart(values, namespace="messages", directory=CHART):
+    text = run("helm", "template", "broker", directory, "--namespace", namespace, "--values", "-", stdin=values)
     objects = [o for o in yaml.safe_load_all(text) if o]
     for obj in objects:
-        obj["metadata"]["namespace"] = "messages"
+        obj["metadata"]["namespace"] = namespace
     return Manifests(objects)
 
 
@@ -68,7 +67,7 @@ def chart(values):
 def overlay(kustomization):
     """Renders a user's overlay, located next to the deploy directory."""
     with tempfile.TemporaryDirectory() as directory:
-        shutil.copytree(ROOT / "deploy", Path(directory, "deploy"), ignore=shutil.ignore_patterns("target"))
+        shutil.copytree(ROOT / "deploy", Path(directory, "deploy"), symlinks=True, ignore=shutil.ignore_patterns("target"))
         Path(directory, "mine").mkdir()
         Path(directory, "mine/kustomization.yaml").write_text(kustomization)
         return Manifests(list(yaml.safe_load_all(run("kubectl", "kustomize", Path(directory, "mine")))))

@@ -91,9 +91,10 @@ def test_references_resolve(manifests):
 
 def test_secrets_are_documented(manifests):
     assert not manifests.all("Secret"), "operators create the Secrets"
-    used = {e["authorization"]["credentials"]["name"] for e in manifests.metrics_endpoints}
+    used = {e["authorization"]["credentials"]["name"] for e in manifests.metrics_endpoints if "authorization" in e}
     used |= {v["secret"]["secretName"] for v in manifests.pod["volumes"] if "secret" in v}
     used |= {s["secretRef"]["name"] for c in manifests.containers for s in c.get("envFrom", []) if "secretRef" in s}
+    used -= {c["spec"]["secretName"] for c in manifests.all("Certificate")}
     assert used <= set(re.findall(r"secret (?:generic )?(\S+) ", GUIDE))
 
 
@@ -131,7 +132,7 @@ def test_http_paths_exist(manifests):
     source = (ROOT / "broker-server/src/main/java/org/raftbroker/server/http/HttpFront.java").read_text()
     served = set(re.findall(r'"(/[a-z]*)",\s*\(\) ->', source))
     assert {name: manifests.broker[name]["httpGet"]["path"] for name in PROBES} == PROBES
-    assert {*PROBES.values(), *(e["path"] for e in manifests.metrics_endpoints)} <= served
+    assert {*PROBES.values(), *(e["path"] for e in manifests.metrics_endpoints if e["port"] == "http")} <= served
 
 
 def test_role_matches_documentation(manifests):

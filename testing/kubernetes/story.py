@@ -386,6 +386,8 @@ def bad_update(installation):
 
 def start_s3():
     """Starts SeaweedFS beside the control plane, and writes the variables for its bucket to s3.env."""
+    if (WORK / "s3.env").exists():
+        return
     credentials = "AWS_ACCESS_KEY_ID=broker AWS_SECRET_ACCESS_KEY=only-for-tests"
     options = f"-dir=$STATE/s3 -ip={HUB} -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=20 -s3"
     shell(f"mkdir $STATE/s3 && ({credentials} setsid weed server {options} >$LOGS/s3.log 2>&1 &)")
@@ -483,7 +485,7 @@ def production(installation):
     port = get("service broker-external")["spec"]["ports"][0]["nodePort"]
     outside = f"--connect-to broker:8443:{pods()['broker-0']['status']['hostIP']}:{port} https://broker:8443/broker.Broker/Fetch"
     shell(f"""curl --fail --cacert ca.crt -H "Authorization: Bearer $(<me.token)" --json '{{"subject": "orders.0", "id": 1}}' {outside}""")
-    backlog = re.search(r"(\w+)\{job=", PAGE["keda"])[1]
+    backlog = re.search(r"(\w+)\{namespace=", PAGE["keda"])[1]
     require(any(re.search(backlog + r'\{group="billing",shard=', metrics(pod)) for pod in pods().values()), f"no node has {backlog}")
     # From now on, the application's new clients read the first messages from Cassandra.
     wait_until("messages are archived", lambda: re.search(r"^broker_archived_index\S* [1-9]\d\d", metrics(pods()["broker-0"]), re.MULTILINE))
@@ -557,15 +559,52 @@ def upgrade_and_rollback(installation):
     require(f"feature level {next_level}" in await_nodes(3), "the cluster lacks the documented feature level")
 
 
+def gitops(installation):
+    """Applies a rendered parent chart, with an arbitrary user and backups, over the previous release's rendered chart.
+    Then expands the volumes. Installs a new cluster."""
+    if installation.tool != "helm":
+        return
+    shell("kubectl delete namespace shop raftbroker --ignore-not-found && mkdir shop")
+    page("namespace")
+    page("certificates")
+    start_s3()
+    page("backup secret")
+    backup = PAGE["backup file"].replace("/broker", "/gitops")
+    template = "helm template broker --namespace raftbroker --skip-tests"
+    previous = shell(f"{ROOT}/testing/previous-release --tarball").strip()
+    shell(f"{template} {previous}/deploy/helm --values - | kubectl -n raftbroker apply -f -", backup)
+    await_nodes(3)
+    start_application()
+
+    def apply(values):
+        (WORK / "shop/Chart.yaml").write_text(PAGE["parent chart"])
+        (WORK / "shop/values.yaml").write_text(PAGE["parent values"] + textwrap.indent(values, "  "))
+        page("parent apply")
+        await_nodes(3)
+        shell(f"{template} shop | kubectl -n raftbroker diff -f -")
+
+    apply(backup)
+    require(shell("kubectl -n raftbroker exec broker-0 -- id -u").strip() == "1000680000", "the node has its default user")
+    shell("kubectl -n raftbroker create job first --from cronjob/broker-backup")
+    shell("kubectl -n raftbroker wait jobs --all --for condition=Complete --timeout 5m")
+
+    running = containers()
+    shell("""kubectl patch $(kubectl get storageclass -o name) --patch '{"allowVolumeExpansion": true}'""")
+    page("expand")
+    apply(backup + "storage: {size: 40Gi}\n")
+    require(get("persistentvolumeclaim data-broker-2")["spec"]["resources"]["requests"]["storage"] == "40Gi", "a claim has its old size")
+    require(containers() == running, "a container has restarted")
+
+
 STEPS = [install, restart, drain, crash_loop, lost_volume, held_scale_down, grow_and_shrink, renewal, full_load, lost_machine]
 STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, recover_from_databases]
-STEPS += [upgrade_and_rollback, serf]
+STEPS += [upgrade_and_rollback, serf, gitops]
 
 
 def main(tool, *names):
     by_name = {step.__name__: step for step in STEPS}
     if not set(names) <= set(by_name):
-        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow, production, serf or upgrade_and_rollback")
+        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, gitops, grow, production, serf or upgrade_and_rollback")
     WORK.mkdir(exist_ok=True)
     shell(f"cp -r {ROOT}/deploy .")
     installation = Installation(tool)

@@ -264,16 +264,30 @@ resources:
                     print_options:
                       # Stream subscription messages as they arrive, one per line.
                       stream_newline_delimited: true
+                # The node needs a client's intermediate CAs, but no header formatter provides them. In x-forwarded-client-cert,
+                # they would let a client vary its rate limit key.
+                - name: certificate-chain
+                  typed_config:
+                    "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                    default_source_code:
+                      inline_string: |
+                        function envoy_on_request(call)
+                          local info = call:streamInfo()
+                          local tls = info:downstreamSslConnection()
+                          if tls and tls:peerCertificatePresented() then
+                            info:dynamicMetadata():set("raftbroker", "chain", tls:urlEncodedPemEncodedPeerCertificateChain())
+                          end
+                        end
                 - name: envoy.filters.http.router
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
               route_config:
                 name: clients
-                # Forward the client's verified certificate to the node. A client must not be able to set this header
+                # Forward the client's certificate chain to the node. A client must not be able to set this header
                 # itself.
                 request_headers_to_remove: [raftbroker-client-certificate]
                 request_headers_to_add:
-                  - header: {key: raftbroker-client-certificate, value: "%DOWNSTREAM_PEER_CERT%"}
+                  - header: {key: raftbroker-client-certificate, value: "%DYNAMIC_METADATA(raftbroker:chain)%"}
                     append_action: OVERWRITE_IF_EXISTS_OR_ADD
                 virtual_hosts:
                   - name: clients

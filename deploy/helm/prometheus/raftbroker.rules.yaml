@@ -1,8 +1,10 @@
 # Recording and alert rules for RaftBroker. docs/operations/monitoring.md explains what they need and what each alert means.
-# raftbroker.rules.test.yaml tests when each alert fires, and when it does not.
+# raftbroker.rules.test.yaml tests the recording rules, and deploy/tests/test_alerts.py tests the alerts.
 #
-# Each cluster has its own scrape job, whose name begins with "raftbroker". Metrics that other programs also export (up,
-# jvm_…, process_…) are read from these jobs only.
+# The labels namespace, which is optional, and job identify a cluster. Metrics that other programs also export (up, jvm_…,
+# process_…) are read only from jobs whose names begin with "raftbroker".
+#
+# An alert waits longer than the range that it reads, so that it does not fire after a brief event has ended.
 #
 # severity: page    act now, even at night
 #           ticket  act on the next working day
@@ -12,129 +14,123 @@ groups:
     rules:
       # Nodes
       - record: job:up:count
-        expr: count by (job) (up{job=~"raftbroker.*"})
+        expr: count by (namespace, job) (up{job=~"raftbroker.*"})
       - record: job_state:broker_members:max
-        expr: max by (job, state) (broker_members)
+        expr: max by (namespace, job, state) (broker_members)
       # The fraction of the disk that is still available for publishes.
       - record: job_instance:broker_disk_free_bytes:ratio
         expr: clamp_min(broker_disk_free_bytes - broker_disk_reserve_bytes, 0) / broker_disk_total_bytes
 
       # Shards
       - record: job_instance:broker_shard_leader:sum
-        expr: sum by (job, instance) (broker_shard_leader)
+        expr: sum by (namespace, job, instance) (broker_shard_leader)
       - record: job_shard:broker_shard_leader:sum
-        expr: sum by (job, shard) (broker_shard_leader)
+        expr: sum by (namespace, job, shard) (broker_shard_leader)
       - record: job_shard:broker_shard_leader_known:max
-        expr: max by (job, shard) (broker_shard_leader_known)
+        expr: max by (namespace, job, shard) (broker_shard_leader_known)
       - record: job_shard:broker_shard_term:max
-        expr: max by (job, shard) (broker_shard_term)
+        expr: max by (namespace, job, shard) (broker_shard_term)
       # Per shard, not per replica, because the term of a new replica jumps from 0 to the current one.
       - record: job_shard:broker_shard_term:rise15m
         expr: >-
           max_over_time(job_shard:broker_shard_term:max[15m])
           - min_over_time(job_shard:broker_shard_term:max[15m])
       - record: job_shard:broker_shard_commit_index:max
-        expr: max by (job, shard) (broker_shard_commit_index)
+        expr: max by (namespace, job, shard) (broker_shard_commit_index)
       # The number of entries committed a minute ago that a replica still lacks. Not compared with the current index,
       # because nodes are scraped at different times: a healthy replica would seem to be seconds behind.
       - record: job_instance_shard:broker_shard_commit_index:behind1m
         expr: >-
           clamp_min(
             (job_shard:broker_shard_commit_index:max offset 1m)
-            - on (job, shard) group_right () broker_shard_commit_index,
+            - on (namespace, job, shard) group_right () broker_shard_commit_index,
           0)
       - record: job_instance_shard:broker_shard_applied_index:behind
         expr: clamp_min(broker_shard_commit_index - broker_shard_applied_index, 0)
       - record: job_shard:broker_store_bytes:max
-        expr: max by (job, shard) (broker_store_bytes)
+        expr: max by (namespace, job, shard) (broker_store_bytes)
 
       # Clients
       - record: job:broker_messages_published:rate5m
-        expr: sum by (job) (rate(broker_messages_published_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_messages_published_total[5m]))
       - record: job:broker_publish_bytes:rate5m
-        expr: sum by (job) (rate(broker_publish_bytes_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_publish_bytes_total[5m]))
       - record: job:broker_messages_fetched:rate5m
-        expr: sum by (job) (rate(broker_messages_fetched_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_messages_fetched_total[5m]))
       - record: job:broker_messages_delivered:rate5m
-        expr: sum by (job) (rate(broker_messages_delivered_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_messages_delivered_total[5m]))
       - record: job:broker_publish_duration_seconds_count:rate5m
-        expr: sum by (job) (rate(broker_publish_duration_seconds_count[5m]))
+        expr: sum by (namespace, job) (rate(broker_publish_duration_seconds_count[5m]))
       - record: job:broker_publish_duration_seconds:p50_5m
-        expr: histogram_quantile(0.5, sum by (job, le) (rate(broker_publish_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.5, sum by (namespace, job, le) (rate(broker_publish_duration_seconds_bucket[5m])))
       - record: job:broker_publish_duration_seconds:p99_5m
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(broker_publish_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(broker_publish_duration_seconds_bucket[5m])))
       - record: job_instance:broker_publish_duration_seconds:p99_5m
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(broker_publish_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(broker_publish_duration_seconds_bucket[5m])))
       - record: job:broker_fetch_duration_seconds:p99_5m
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(broker_fetch_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(broker_fetch_duration_seconds_bucket[5m])))
       - record: job:broker_commit_duration_seconds:p99_5m
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(broker_commit_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(broker_commit_duration_seconds_bucket[5m])))
       - record: job:broker_commit_batch_messages:mean5m
         expr: >-
-          sum by (job) (rate(broker_commit_batch_messages_sum[5m]))
-          / sum by (job) (rate(broker_commit_batch_messages_count[5m]))
+          sum by (namespace, job) (rate(broker_commit_batch_messages_sum[5m]))
+          / sum by (namespace, job) (rate(broker_commit_batch_messages_count[5m]))
       - record: job:broker_commit_retries:rate5m
-        expr: sum by (job) (rate(broker_commit_retries_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_commit_retries_total[5m]))
       # Includes errors sent to other nodes, so a forwarded call may count on both nodes.
       - record: job_code_reason:broker_errors:rate5m
-        expr: sum by (job, code, reason) (rate(broker_errors_total[5m]))
+        expr: sum by (namespace, job, code, reason) (rate(broker_errors_total[5m]))
       - record: job:broker_subscriptions:sum
-        expr: sum by (job) (broker_subscriptions)
+        expr: sum by (namespace, job) (broker_subscriptions)
       - record: job:broker_subscription_lag_messages:sum
-        expr: sum by (job) (broker_subscription_lag_messages)
+        expr: sum by (namespace, job) (broker_subscription_lag_messages)
 
       # Archive. Each replica holds the whole archive backlog of its shard. archive.maxBacklogBytes limits the sum on each node.
       - record: job:broker_archive_backlog_bytes:max
-        expr: max by (job) (sum by (job, instance) (broker_archive_backlog_bytes))
+        expr: max by (namespace, job) (sum by (namespace, job, instance) (broker_archive_backlog_bytes))
       - record: job:broker_messages_archived:rate5m
-        expr: sum by (job) (rate(broker_messages_archived_total[5m]))
+        expr: sum by (namespace, job) (rate(broker_messages_archived_total[5m]))
       - record: job:broker_archive_step_duration_seconds:p99_5m
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(broker_archive_step_duration_seconds_bucket[5m])))
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(broker_archive_step_duration_seconds_bucket[5m])))
 
       # JVM
       # A pool without its own limit reports -1.
       - record: job_instance:jvm_heap_used_bytes:ratio
         expr: >-
-          sum by (job, instance) (jvm_memory_used_bytes{job=~"raftbroker.*", area="heap"})
-          / sum by (job, instance) (jvm_memory_max_bytes{job=~"raftbroker.*", area="heap"} > 0)
+          sum by (namespace, job, instance) (jvm_memory_used_bytes{job=~"raftbroker.*", area="heap"})
+          / sum by (namespace, job, instance) (jvm_memory_max_bytes{job=~"raftbroker.*", area="heap"} > 0)
       - record: job_instance:jvm_gc_pause_seconds:ratio5m
-        expr: sum by (job, instance) (rate(jvm_gc_pause_seconds_sum{job=~"raftbroker.*"}[5m]))
+        expr: sum by (namespace, job, instance) (rate(jvm_gc_pause_seconds_sum{job=~"raftbroker.*"}[5m]))
 
   - name: raftbroker-nodes
     rules:
-      - alert: RaftBrokerNotScraped
-        expr: absent(up{job=~"raftbroker.*"})
-        for: 10m
-        labels:
-          severity: page
-        annotations:
-          summary: Prometheus is not scraping any RaftBroker node
-          description: No target has a job whose name begins with "raftbroker". None of the other alerts can fire.
-          runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
-      # Longer than a restart takes.
+      # Longer than a restart takes. Per cluster, because the target of a dead pod vanishes or changes its address.
       - alert: RaftBrokerNodeDown
-        expr: up{job=~"raftbroker.*"} == 0
+        expr: >-
+          count by (namespace, job) (up{job=~"raftbroker.*"} == 0)
+          or max by (namespace, job) (broker_members{state=~"failed|stopped|unseen"} > 0)
+          or absent(up{job=~"raftbroker.*"})
         for: 5m
         labels:
           severity: page
         annotations:
-          summary: RaftBroker node {{ $labels.instance }} is down
+          summary: A node of {{ $labels.job }} is down
           description: >-
-            {{ $labels.instance }} of {{ $labels.job }} is not responding at /metrics. If its process has exited, its
-            shards cannot tolerate another replica failure.
+            Prometheus or the other members cannot reach a node. Its shards cannot tolerate another replica
+            failure. Run brokerctl cluster to find the node.
           runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerNodeRestarts
-        expr: changes(process_start_time_seconds{job=~"raftbroker.*"}[1h]) > 2
-        for: 1m
+        expr: changes(process_start_time_seconds{job=~"raftbroker.*"}[30m]) > 0
+        for: 70m
         labels:
           severity: ticket
         annotations:
           summary: RaftBroker node {{ $labels.instance }} is crash looping
-          description: The node has started {{ $value }} times in the last hour.
+          description: The node has restarted at least every 30 minutes for more than an hour.
           runbook: docs/operations/runbooks/nodes.md#crash-loop
       # Aggregated, because the condition moves with the shard's leader.
       - alert: RaftBrokerUnderReplicated
-        expr: max by (job) (max_over_time(broker_condition{type="UNDER_REPLICATED"}[2m])) > 0
+        expr: max by (namespace, job) (max_over_time(broker_condition{type="UNDER_REPLICATED"}[2m])) > 0
         for: 10m
         labels:
           severity: ticket
@@ -142,17 +138,8 @@ groups:
           summary: Shards of {{ $labels.job }} are under-replicated
           description: A shard has fewer replicas in service than the replication factor.
           runbook: docs/operations/runbooks/replication.md#shard-under-replicated
-      - alert: RaftBrokerMemberFailed
-        expr: job_state:broker_members:max{state="failed"} > 0
-        for: 5m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Members of {{ $labels.job }} have failed
-          description: A node reports {{ $value }} failed members. They were killed, or the node cannot reach them.
-          runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerTargetsMissing
-        expr: job_state:broker_members:max{state="up"} > on (job) job:up:count
+        expr: job_state:broker_members:max{state="up"} > on (namespace, job) job:up:count
         for: 15m
         labels:
           severity: ticket
@@ -160,7 +147,6 @@ groups:
           summary: Members of {{ $labels.job }} are not being scraped
           description: A node reports {{ $value }} members that are up, but Prometheus has fewer targets.
           runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
-      # Longer than a rolling upgrade takes.
       - alert: RaftBrokerClockWrong
         expr: broker_clock_skew_seconds != 0
         for: 5m
@@ -190,7 +176,7 @@ groups:
           description: Two clusters share one name, and may assign the same message IDs.
           runbook: docs/operations/runbooks/nodes.md#cluster-id-mismatch
       - alert: RaftBrokerClocksJumped
-        expr: quantile by (job) (0.5, broker_clock_skew_seconds) > 0
+        expr: quantile by (namespace, job) (0.5, broker_clock_skew_seconds) > 0
         for: 1m
         labels:
           severity: page
@@ -199,34 +185,27 @@ groups:
           description: Unless they are corrected within 15 minutes of the jump, the cluster adopts their time, and messages expire accordingly.
           runbook: docs/operations/runbooks/nodes.md#clock-skew
       - alert: RaftBrokerCertificateExpiring
-        expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: >-
+          broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          or envoy_server_days_until_first_cert_expiring{job="broker-envoy"} < 7
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: The certificate of {{ $labels.instance }} expires within a week
-          description: Once the certificate expires, neither clients nor peers can connect to the node.
+          summary: A certificate of {{ $labels.instance }} expires within a week
+          description: Once the certificate or one of its CAs expires, new connections fail.
           runbook: docs/operations/runbooks/nodes.md#certificate-expiring
       - alert: RaftBrokerBackupOld
-        expr: time() - max by (job) (broker_backup_timestamp_seconds > 0) > 26 * 3600
-        for: 5m
+        expr: time() - max by (namespace, job) (broker_backup_timestamp_seconds) > 24 * 3600
+        for: 2h
         labels:
           severity: ticket
         annotations:
-          summary: The latest backup of {{ $labels.job }} is older than a day
-          description: If all disks fail, all data written since that backup will be lost.
-          runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
-      - alert: RaftBrokerNoBackup
-        expr: max by (job) (broker_backup_timestamp_seconds) == 0
-        for: 26h
-        labels:
-          severity: ticket
-        annotations:
-          summary: No backup of {{ $labels.job }} has ever succeeded
-          description: An accidental purge cannot be undone.
+          summary: No backup of {{ $labels.job }} has succeeded in the last day
+          description: If all disks fail, all data written since the latest backup will be lost.
           runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - alert: RaftBrokerInt32IdsRunningOut
-        expr: max by (job) (increase(broker_int32_limit_warnings_total[1d])) > 0
+        expr: max by (namespace, job) (increase(broker_int32_limit_warnings_total[1d])) > 0
         for: 1m
         labels:
           severity: ticket
@@ -235,7 +214,7 @@ groups:
           description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
           runbook: docs/operations/runbooks/requests.md#int32-id-exhaustion
       - alert: RaftBrokerRetentionPaused
-        expr: max by (job) (broker_retention_paused) > 0
+        expr: max by (namespace, job) (broker_retention_paused) > 0
         for: 1h
         labels:
           severity: ticket
@@ -243,8 +222,9 @@ groups:
           summary: Retention of {{ $labels.job }} is still paused after a recovery
           description: No messages are being removed, so the disks will fill up.
           runbook: docs/operations/runbooks/storage.md#retention-paused
+      # Longer than a rolling upgrade takes.
       - alert: RaftBrokerVersionSkew
-        expr: count by (job) (count by (job, version) (broker_build_info)) > 1
+        expr: count by (namespace, job) (count by (namespace, job, version) (broker_build_info)) > 1
         for: 2h
         labels:
           severity: ticket
@@ -265,20 +245,6 @@ groups:
           summary: Shard {{ $labels.shard }} of {{ $labels.job }} has no leader
           description: No replica reports a leader. Publishes to the shard block, then fail with NO_QUORUM.
           runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
-      - alert: RaftBrokerLeaderUnknown
-        expr: >-
-          (broker_shard_leader_known == 0)
-          unless on (job, instance, shard) (broker_shard_problem == 1)
-          unless on (job, shard) (job_shard:broker_shard_leader_known:max == 0)
-        for: 5m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Node {{ $labels.instance }} does not know the leader of shard {{ $labels.shard }}
-          description: >-
-            Other nodes know the leader. This node cannot reach it or was not notified, so its publishes to the shard
-            are blocked.
-          runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
       # A replica usually recovers by itself within ten minutes.
       - alert: RaftBrokerReplicaOutOfService
         expr: broker_shard_problem == 1
@@ -293,47 +259,27 @@ groups:
           runbook: docs/operations/runbooks/replication.md#replica-out-of-service
       - alert: RaftBrokerReplicaLags
         expr: >-
-          (job_instance_shard:broker_shard_commit_index:behind1m > 0)
-          unless on (job, instance, shard) (broker_shard_problem == 1)
+          (
+            job_instance_shard:broker_shard_commit_index:behind1m > 0
+            or broker_shard_leader_known == 0 unless on (namespace, job, shard) job_shard:broker_shard_leader_known:max == 0
+          ) unless on (namespace, job, instance, shard) broker_shard_problem == 1
         for: 10m
         labels:
           severity: ticket
         annotations:
           summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} is lagging
-          description: The replica is more than a minute behind and is missing {{ $value | humanize }} log entries.
+          description: The replica is more than a minute behind, or cannot reach the leader that other nodes know.
           runbook: docs/operations/runbooks/replication.md#replica-lag
       # A rolling restart causes two elections for each node that led the shard.
       - alert: RaftBrokerElectionsTooOften
         expr: job_shard:broker_shard_term:rise15m > 6
-        for: 5m
+        for: 20m
         labels:
           severity: ticket
         annotations:
           summary: Shard {{ $labels.shard }} of {{ $labels.job }} has frequent leader elections
           description: The Raft term has increased by {{ $value }} in 15 minutes. Publishes block during each election.
           runbook: docs/operations/runbooks/replication.md#frequent-leader-elections
-      - alert: RaftBrokerLeadersUnbalanced
-        expr: max by (job) (job_instance:broker_shard_leader:sum) - min by (job) (job_instance:broker_shard_leader:sum) > 1
-        for: 30m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Shard leadership in {{ $labels.job }} is unbalanced
-          description: >-
-            One node leads {{ $value }} more shards than another. Automatic leader balancing has not corrected this for
-            30 minutes.
-          runbook: docs/operations/runbooks/replication.md#leader-imbalance
-      # The mean number of large entries in flight, from 0 to 3. The sum follows the leader from node to node.
-      - alert: RaftBrokerLeaderBusy
-        expr: sum by (job, shard) (rate(broker_shard_busy_seconds_total[5m])) > 0.5
-        for: 15m
-        labels:
-          severity: ticket
-        annotations:
-          summary: The leader of shard {{ $labels.shard }} of {{ $labels.job }} is near capacity
-          description: >-
-            Its log entries have reached at least half of the maximum size. Under more load, publishes will queue.
-          runbook: docs/operations/runbooks/performance.md#leader-overloaded
 
   - name: raftbroker-clients
     rules:
@@ -341,20 +287,24 @@ groups:
       # percentile.
       - alert: RaftBrokerPublishSlow
         expr: >-
-          job:broker_publish_duration_seconds:p99_5m > 0.5
-          and on (job) job:broker_publish_duration_seconds_count:rate5m > 0.1
-        for: 10m
+          (job:broker_publish_duration_seconds:p99_5m > 0.5 and job:broker_publish_duration_seconds_count:rate5m > 0.1)
+          or job:broker_commit_retries:rate5m > 1
+          or sum by (namespace, job) (max_over_time(broker_publishes_waiting[2m])) > 0
+          or max by (namespace, job) (sum by (namespace, job, shard) (rate(broker_shard_busy_seconds_total[5m]))) > 0.5
+        for: 15m
         labels:
           severity: ticket
         annotations:
-          summary: Publish latency in {{ $labels.job }} is high
-          description: The p99 publish latency is {{ $value | humanizeDuration }}.
+          summary: Publishing in {{ $labels.job }} is slow or near capacity
+          description: >-
+            The p99 latency exceeds 0.5 s, submissions are retried, flow control holds back publishes, or a
+            leader is busy more than half of the time.
           runbook: docs/operations/runbooks/performance.md#high-publish-latency
       - alert: RaftBrokerPublishVerySlow
         expr: >-
           job:broker_publish_duration_seconds:p99_5m > 2.5
-          and on (job) job:broker_publish_duration_seconds_count:rate5m > 0.1
-        for: 5m
+          and on (namespace, job) job:broker_publish_duration_seconds_count:rate5m > 0.1
+        for: 7m
         labels:
           severity: page
         annotations:
@@ -364,11 +314,11 @@ groups:
       # Only reasons that indicate a cluster problem rather than a bad request.
       - alert: RaftBrokerRequestsRefused
         expr: >-
-          sum by (job, reason) (
+          sum by (namespace, job, reason) (
             job_code_reason:broker_errors:rate5m{
               reason=~"NO_QUORUM|TIMED_OUT|REPLICA_UNAVAILABLE|DISK_FULL|ARCHIVE_BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
           ) > 0.1
-        for: 5m
+        for: 7m
         labels:
           severity: page
         annotations:
@@ -376,19 +326,10 @@ groups:
           description: >-
             {{ $value | humanize }} requests per second are rejected. See docs/reference/errors.md for the reason.
           runbook: docs/operations/runbooks/requests.md#requests-rejected
-      - alert: RaftBrokerTooManyPending
-        expr: sum by (job) (max_over_time(broker_publishes_waiting[2m])) > 0
-        for: 10m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Publishers are sending faster than {{ $labels.job }} can accept
-          description: "{{ $value | humanize }} publish requests are held back by flow control."
-          runbook: docs/operations/runbooks/performance.md#too-many-pending-publishes
       # An error counter first appears with its first error, which increase() does not count.
       - alert: RaftBrokerInternalErrors
         expr: >-
-          sum by (job, instance, method) (
+          sum by (namespace, job, instance, method) (
             broker_errors_total{code="INTERNAL"} unless (broker_errors_total{code="INTERNAL"} offset 15m)
             or increase(broker_errors_total{code="INTERNAL"}[15m])
           ) > 0
@@ -399,29 +340,6 @@ groups:
           summary: Node {{ $labels.instance }} is failing {{ $labels.method }} calls with INTERNAL
           description: This is a broker bug. See the node's log for the cause.
           runbook: docs/operations/runbooks/requests.md#internal-errors
-      - alert: RaftBrokerClientsRefused
-        expr: >-
-          (sum by (job, reason) (job_code_reason:broker_errors:rate5m{code=~"INVALID_ARGUMENT|PERMISSION_DENIED"}) > 0.1)
-          > on (job) group_left ()
-          0.05 * (job:broker_messages_published:rate5m + job:broker_messages_fetched:rate5m)
-        for: 15m
-        labels:
-          severity: ticket
-        annotations:
-          summary: "Client requests to {{ $labels.job }} are being rejected: {{ $labels.reason }}"
-          description: >-
-            {{ $value | humanize }} requests per second are rejected, more than 5% of the published and fetched
-            messages.
-          runbook: docs/operations/runbooks/requests.md#invalid-client-requests
-      - alert: RaftBrokerCommitsRetried
-        expr: job:broker_commit_retries:rate5m > 1
-        for: 10m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Nodes of {{ $labels.job }} are retrying submissions frequently
-          description: "{{ $value | humanize }} submissions per second are not acknowledged in time and are retried."
-          runbook: docs/operations/runbooks/performance.md#high-publish-latency
       # A subscription that reads old messages is far behind, too, but it catches up.
       - alert: RaftBrokerSubscriptionsLag
         expr: >-
@@ -443,8 +361,8 @@ groups:
       # the default settings, a message that always fails becomes a dead letter after about 9 minutes.
       - alert: RaftBrokerGroupStandsStill
         expr: >-
-          (max by (job, group) (max_over_time(broker_group_oldest_age_seconds[3m])) > 15 * 60)
-          unless (max by (job, group) (max_over_time(broker_group_paused[3m])) == 1)
+          (max by (namespace, job, group) (max_over_time(broker_group_oldest_age_seconds[3m])) > 15 * 60)
+          unless (max by (namespace, job, group) (max_over_time(broker_group_paused[3m])) == 1)
         for: 5m
         labels:
           severity: ticket
@@ -454,8 +372,8 @@ groups:
           runbook: docs/operations/runbooks/consumers.md#consumer-group-stalled
       # Uses the count rather than its increase: a new series has no increase, and each dead letter needs a decision.
       - alert: RaftBrokerGroupHasDeadLetters
-        expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_dead_letters[3m]))) > 0
-        for: 1m
+        expr: sum by (namespace, job, group) (max by (namespace, job, group, shard) (max_over_time(broker_group_dead_letters[3m]))) > 0
+        for: 5m
         labels:
           severity: ticket
         annotations:
@@ -466,9 +384,9 @@ groups:
       # alert waits longer than 3 minutes, because a recreated group counts from 0.
       - alert: RaftBrokerGroupLosesMessages
         expr: >-
-          sum by (job, group) (
-            max by (job, group, shard) (max_over_time(broker_group_removed_messages_total[3m]))
-            - min by (job, group, shard) (min_over_time(broker_group_removed_messages_total[1h]))
+          sum by (namespace, job, group) (
+            max by (namespace, job, group, shard) (max_over_time(broker_group_removed_messages_total[3m]))
+            - min by (namespace, job, group, shard) (min_over_time(broker_group_removed_messages_total[1h]))
           ) > 0
         for: 5m
         labels:
@@ -480,33 +398,24 @@ groups:
 
   - name: raftbroker-disk-and-archive
     rules:
+      # A split needs as much free space as the stores occupy. The second condition holds from about 40 % of the disk,
+      # when the stores can still grow by a quarter.
       - alert: RaftBrokerDiskFills
         expr: >-
-          (job_instance:broker_disk_free_bytes:ratio < 0.5)
-          and (predict_linear(broker_disk_free_bytes[6h], 24 * 3600) < broker_disk_reserve_bytes)
+          max by (namespace, job, instance) (
+            job_instance:broker_disk_free_bytes:ratio < 0.5
+            and predict_linear(broker_disk_free_bytes[6h], 24 * 3600) < broker_disk_reserve_bytes
+          )
+          or sum by (namespace, job, instance) (broker_store_bytes)
+          > on (namespace, job, instance) (broker_disk_free_bytes - broker_disk_reserve_bytes) * 2 / 3
         for: 1h
         labels:
           severity: ticket
         annotations:
-          summary: The disk of {{ $labels.instance }} will be full within a day
+          summary: The disk of {{ $labels.instance }} needs more space
           description: >-
-            {{ $value | humanizePercentage }} of the disk is free. At the rate of the last six hours, it will be full
-            within a day.
-          runbook: docs/operations/runbooks/storage.md#disk-full
-      # A split needs as much free space as the stores occupy. This fires at about 40 % of the disk, when the stores can
-      # still grow by a quarter.
-      - alert: RaftBrokerStoresOutgrowDisk
-        expr: >-
-          sum by (job, instance) (broker_store_bytes)
-          > on (job, instance) (broker_disk_free_bytes - broker_disk_reserve_bytes) * 2 / 3
-        for: 1h
-        labels:
-          severity: ticket
-        annotations:
-          summary: The shards on {{ $labels.instance }} are getting too large for its disk
-          description: >-
-            Their stores occupy {{ $value | humanize1024 }}B. A split needs the same amount of free space, and little or
-            none would be left.
+            At the rate of the last six hours, the disk will be full within a day, or its stores leave little
+            room for a split.
           runbook: docs/operations/runbooks/storage.md#low-disk-headroom
       - alert: RaftBrokerDiskAlmostFull
         expr: job_instance:broker_disk_free_bytes:ratio < 0.1
@@ -520,7 +429,7 @@ groups:
             reserve is reached.
           runbook: docs/operations/runbooks/storage.md#disk-full
       - alert: RaftBrokerArchiveLostMessages
-        expr: max by (job) (broker_archive_lost_messages) > 0
+        expr: max by (namespace, job) (broker_archive_lost_messages) > 0
         for: 1m
         labels:
           severity: page
@@ -529,36 +438,20 @@ groups:
           description: >-
             Reads of these messages fail, and groups are blocked. Run brokerctl storage check to list the messages.
           runbook: docs/operations/databases.md#lost-messages
-      - alert: RaftBrokerArchiveUnderReplicated
-        expr: max by (job) (broker_archive_under_replicated) > 0
-        for: 10m
-        labels:
-          severity: ticket
-        annotations:
-          summary: The keyspace of {{ $labels.job }} is under-replicated
-          description: The nodes are not evicting messages, so their disks will fill up.
-          runbook: docs/operations/databases.md#replication
-      # An eighth of the default of archive.maxBacklogBytes.
-      - alert: RaftBrokerArchiveBacklogGrows
-        expr: (job:broker_archive_backlog_bytes:max > 1024 * 1024 * 1024) and (deriv(job:broker_archive_backlog_bytes:max[30m]) > 0)
+      # 1 GiB is an eighth of the default of archive.maxBacklogBytes.
+      - alert: RaftBrokerArchiveFails
+        expr: >-
+          sum by (namespace, job) (increase(broker_archive_failures_total[5m])) > 0
+          or (job:broker_archive_backlog_bytes:max > 1024 ^ 3 and deriv(job:broker_archive_backlog_bytes:max[30m]) > 0)
+          or max by (namespace, job) (broker_archive_under_replicated) > 0
         for: 15m
         labels:
           severity: ticket
         annotations:
-          summary: The archive backlog of {{ $labels.job }} is growing
+          summary: The databases of {{ $labels.job }} need attention
           description: >-
-            A node has {{ $value | humanize1024 }}B of unarchived messages. Above archive.maxBacklogBytes, publishes are
-            rejected.
-          runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
-      - alert: RaftBrokerArchiveFails
-        expr: sum by (job, instance) (increase(broker_archive_failures_total[10m])) > 0
-        for: 10m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Archiving is failing on node {{ $labels.instance }}
-          description: >-
-            {{ $value | humanize }} archiver steps failed in the last ten minutes; /readyz shows the reason.
+            Archiving fails or falls behind, or the keyspace is under-replicated, so the disks will fill up. Run
+            brokerctl cluster to see the reason.
           runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
 
   - name: raftbroker-jvm
@@ -566,23 +459,18 @@ groups:
       # Heap usage after a full GC. Usage before a GC is not meaningful.
       - alert: RaftBrokerHeapFull
         expr: >-
-          jvm_gc_live_data_size_bytes{job=~"raftbroker.*"} / jvm_gc_max_data_size_bytes{job=~"raftbroker.*"} > 0.9
+          max by (namespace, job, instance) (
+            jvm_gc_live_data_size_bytes{job=~"raftbroker.*"} / jvm_gc_max_data_size_bytes{job=~"raftbroker.*"}
+          ) > 0.9
+          or job_instance:jvm_gc_pause_seconds:ratio5m > 0.1
         for: 15m
         labels:
           severity: ticket
         annotations:
           summary: The heap of {{ $labels.instance }} is full
           description: >-
-            {{ $value | humanizePercentage }} of the heap is in use after a full GC. If memory runs out, the node exits.
-          runbook: docs/operations/runbooks/nodes.md#memory-pressure
-      - alert: RaftBrokerGcTakesLong
-        expr: job_instance:jvm_gc_pause_seconds:ratio5m > 0.1
-        for: 10m
-        labels:
-          severity: ticket
-        annotations:
-          summary: Node {{ $labels.instance }} is spending too much time in garbage collection
-          description: GC pauses take {{ $value | humanizePercentage }} of the node's time.
+            More than 90% of the heap is in use after a full GC, or GC pauses take more than 10% of the time. If
+            memory runs out, the node exits.
           runbook: docs/operations/runbooks/nodes.md#memory-pressure
       - alert: RaftBrokerFilesRunOut
         expr: process_files_open_files{job=~"raftbroker.*"} / process_files_max_files{job=~"raftbroker.*"} > 0.8

@@ -13,26 +13,46 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ ternary 8443 9091 .Values.envoy.enabled }}
 {{- end }}
 
-{{/* Pod and container settings required by the "restricted" Pod Security Standard. */}}
-{{- define "raftbroker.podSecurity" -}}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  # By default, every start checks all files of the volume.
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
-{{- end }}
-{{- define "raftbroker.containerSecurity" -}}
-securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+{{/* Returns a file of the chart. Takes the list of the root context and the path. */}}
+{{- define "raftbroker.file" -}}
+{{ (first .).Files.Get (last .) | required (printf "the chart lacks %s; fetch its whole directory" (last .)) }}
 {{- end }}
 
-{{/* Pod scheduling constraints and image pull secrets. */}}
-{{- define "raftbroker.placement" -}}
-imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
-nodeSelector: {{ toJson .Values.nodeSelector }}
-tolerations: {{ toJson .Values.tolerations }}
+{{/* The sidecar's configuration files by name. */}}
+{{- define "raftbroker.envoyFiles" -}}
+{{- range list "certificate" "client-certificates" "clients" "global-limits" "limits" "node-certificates" "proxy-certificate" "publish-rate" "sidecar" }}
+{{ . }}.yaml: {{ include "raftbroker.file" (list $ (printf "envoy/%s.yaml" .)) | toJson }}
+{{- end }}
+{{- end }}
+
+{{/* cert-manager writes its own Secrets, so that enabling it cannot overwrite the certificates of running pods. */}}
+{{- define "raftbroker.nodesSecret" -}}
+broker-nodes{{ if .Values.certificates.certManager }}-issued{{ end }}
+{{- end }}
+{{- define "raftbroker.proxySecret" -}}
+broker-proxy{{ if .Values.certificates.certManager }}-issued{{ end }}
+{{- end }}
+
+{{/*
+Returns a pod template with the values that apply to every pod. Takes the list of the root context and the name of the
+pod's own template. The pod's own labels and annotations take precedence, because the chart relies on them.
+*/}}
+{{- define "raftbroker.pod" -}}
+{{- $values := (first .).Values }}
+{{- $pod := include (last .) (first .) | fromYaml }}
+{{- with $pod.Error }}{{ fail . }}{{ end }}
+{{- range $key, $value := dict "labels" $values.podLabels "annotations" $values.podAnnotations }}
+{{- with $value }}{{ $_ := merge $pod.metadata (dict $key (deepCopy .)) }}{{ end }}
+{{- end }}
+{{- $security := ternary (omit $values.podSecurityContext "enabled") dict $values.podSecurityContext.enabled }}
+{{- $common := dict "securityContext" $security "imagePullSecrets" $values.image.pullSecrets }}
+{{- range $key, $value := merge $common (pick $values "affinity" "nodeSelector" "priorityClassName" "tolerations") }}
+{{- with $value }}{{ $_ := mergeOverwrite $pod.spec (dict $key (deepCopy .)) }}{{ end }}
+{{- end }}
+{{- range concat $pod.spec.containers ($pod.spec.initContainers | default list) }}
+{{- $_ := set . "securityContext" $values.containerSecurityContext }}
+{{- end }}
+{{- mergeOverwrite $pod (deepCopy $values.podTemplate) | toYaml }}
 {{- end }}
 
 {{/* Makes brokerctl use the nodes' certificate, which has all permissions. */}}

@@ -7,8 +7,6 @@ spec:
   serviceAccountName: broker
   automountServiceAccountToken: false
   enableServiceLinks: false
-  {{- include "raftbroker.podSecurity" . | nindent 2 }}
-  {{- include "raftbroker.placement" . | nindent 2 }}
   containers:
     - name: backup
       {{- include "raftbroker.image" . | nindent 6 }}
@@ -37,7 +35,6 @@ spec:
       resources:
         requests: {cpu: 100m, memory: 512Mi}
         limits: {memory: 512Mi}
-      {{- include "raftbroker.containerSecurity" . | nindent 6 }}
       volumeMounts:
         - {name: credentials, mountPath: /etc/raftbroker-client, readOnly: true}
         - {name: tmp, mountPath: /tmp}
@@ -50,7 +47,7 @@ spec:
       projected:
         sources:
           - serviceAccountToken: {path: token, audience: raftbroker}
-          - secret: {name: broker-nodes, items: [{key: ca.crt, path: ca.crt}]}
+          - secret: {name: {{ include "raftbroker.nodesSecret" . }}, items: [{key: ca.crt, path: ca.crt}]}
     - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
     {{- with .Values.backup.claim }}
     - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
@@ -76,7 +73,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: raftbroker-backup
   template:
-    {{- include "raftbroker.backupPod" . | nindent 4 }}
+    {{- include "raftbroker.pod" (list . "raftbroker.backupPod") | nindent 4 }}
 {{- else }}
 apiVersion: batch/v1
 kind: CronJob
@@ -93,7 +90,7 @@ spec:
       backoffLimit: 3
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
-        {{- include "raftbroker.backupPod" . | nindent 8 }}
+        {{- include "raftbroker.pod" (list . "raftbroker.backupPod") | nindent 8 }}
 {{- end }}
 {{- if .Values.backup.verifySchedule }}
 ---
@@ -111,6 +108,6 @@ spec:
       backoffLimit: 0
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
-        {{- include "raftbroker.backupPod" (merge (dict "verify" true) .) | nindent 8 }}
+        {{- include "raftbroker.pod" (list (merge (dict "verify" true) .) "raftbroker.backupPod") | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -5,9 +5,6 @@
 {{- range .Values.certificates.hosts }}
 {{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
 {{- end }}
-{{- if and (lookup "v1" "Secret" .Release.Namespace "broker-nodes") (not (lookup "v1" "Secret" .Release.Namespace "broker-authority")) }}
-{{- fail "cert-manager would replace the CA that issued the certificate in the broker-nodes Secret, and clients would no longer trust the cluster; see \"Replace the CA\" in docs/operations/kubernetes.md" }}
-{{- end }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -42,7 +39,7 @@ kind: Certificate
 metadata:
   name: broker-{{ $name }}
 spec:
-  secretName: broker-{{ $name }}
+  secretName: {{ include (printf "raftbroker.%sSecret" $name) $ }}
   commonName: broker-{{ $name }}
   uris: ["raftbroker://{{ $.Values.settings.cluster.name }}/{{ $holder }}"]
   dnsNames:

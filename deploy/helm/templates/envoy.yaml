@@ -1,5 +1,5 @@
 {{- if .Values.envoy.enabled }}
-{{- $files := (.Files.Glob "envoy/*.yaml").AsConfig | fromYaml }}
+{{- $files := include "raftbroker.envoyFiles" . | fromYaml }}
 {{- range $unit, $value := .Values.envoy.publishRate }}
 {{- /* Helm would print a large number with an exponent. */}}
 {{- $text := kindIs "string" $value | ternary $value (int64 $value) | quote }}

@@ -20,7 +20,7 @@ spec:
   selector:
     {{- include "raftbroker.labels" $ | nindent 4 }}
   ports:
-    - {name: clients, port: {{ include "raftbroker.clientPort" $ }}, targetPort: {{ include "raftbroker.clientPort" $ }}}
+    - {name: clients, appProtocol: tcp, port: {{ include "raftbroker.clientPort" $ }}, targetPort: {{ include "raftbroker.clientPort" $ }}}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

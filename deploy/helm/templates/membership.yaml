@@ -7,6 +7,9 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
+  {{- with .Values.serviceAccount.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 # The StatefulSet requests the token explicitly. Other pods that use the account by mistake get no token.
 automountServiceAccountToken: false
 ---

@@ -7,7 +7,7 @@ metadata:
   labels:
     {{- merge (include "raftbroker.labels" . | fromYaml) .Values.monitoring.labels | toYaml | nindent 4 }}
 spec:
-  # Sets job="raftbroker" in every namespace.
+  # Sets job="raftbroker" in every namespace. The namespace label distinguishes the clusters.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
@@ -24,4 +24,12 @@ spec:
         serverName: localhost
         ca:
           secret: {name: broker-metrics, key: ca.crt}
+    {{- if .Values.envoy.enabled }}
+    - port: envoy-metrics
+      path: /stats/prometheus
+      interval: 60s
+      # The rules count the targets of the job "raftbroker" as nodes.
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: broker-envoy}
+    {{- end }}
 {{- end }}

@@ -1,4 +1,14 @@
 {{- if .Values.monitoring.enabled }}
+{{- /* Each installation evaluates its own copy of the rules, whose selectors match only its namespace. */}}
+{{- $scope := printf "namespace=%q" .Release.Namespace }}
+{{- $text := include "raftbroker.file" (list . "prometheus/raftbroker.rules.yaml") }}
+{{- $rules := $text | replace "{{ $labels.job }}" "namespace {{ $labels.namespace }}" | fromYaml }}
+{{- range $rules.groups }}
+{{- range .rules }}
+{{- $expr := regexReplaceAll `\b(broker_|envoy_|job[_:])[\w:]+` .expr (printf "${0}{%s}" $scope) | replace "}{" ", " }}
+{{- $_ := set . "expr" (replace `job=~"raftbroker.*"` (print `job="raftbroker", ` $scope) $expr) }}
+{{- end }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -6,7 +16,7 @@ metadata:
   labels:
     {{- merge (include "raftbroker.labels" . | fromYaml) .Values.monitoring.labels | toYaml | nindent 4 }}
 spec:
-  {{- .Files.Get "prometheus/raftbroker.rules.yaml" | fromYaml | toYaml | nindent 2 }}
+  {{- toYaml $rules | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -17,7 +27,7 @@ metadata:
     # The label that the Grafana chart's sidecar looks for.
     grafana_dashboard: "1"
 data:
-  {{- range $path, $_ := .Files.Glob "grafana/*.json" }}
-  raftbroker-{{ base $path }}: {{ $.Files.Get $path | fromJson | toJson | quote }}
+  {{- range list "clients" "cluster" "groups" "jvm" "shards" }}
+  raftbroker-{{ . }}.json: {{ include "raftbroker.file" (list $ (printf "grafana/%s.json" .)) | fromJson | toJson | quote }}
   {{- end }}
 {{- end }}

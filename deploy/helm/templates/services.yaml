@@ -1,4 +1,5 @@
-# The client Service. It routes to any ready node, because every node serves every subject.
+# The client Service. It routes to any ready node, because every node serves every subject. All ports carry TLS, so
+# appProtocol keeps a service mesh from guessing the protocol from their names.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +10,7 @@ spec:
   selector:
     {{- include "raftbroker.labels" . | nindent 4 }}
   ports:
-    - {name: clients, port: {{ include "raftbroker.clientPort" . }}, targetPort: {{ include "raftbroker.clientPort" . }}}
+    - {name: clients, appProtocol: tcp, port: {{ include "raftbroker.clientPort" . }}, targetPort: {{ include "raftbroker.clientPort" . }}}
 ---
 # The peer Service. It gives each pod a stable DNS name, such as broker-0.broker-peers.
 apiVersion: v1
@@ -25,7 +26,7 @@ spec:
   selector:
     {{- include "raftbroker.labels" . | nindent 4 }}
   ports:
-    - {name: grpc, port: 9091, targetPort: grpc}
-    - {name: raft, port: 9191, targetPort: raft}
-    - {name: gossip, port: 9291, targetPort: gossip}
-    - {name: http, port: 9391, targetPort: http}
+    - {name: grpc, appProtocol: tcp, port: 9091, targetPort: grpc}
+    - {name: raft, appProtocol: tcp, port: 9191, targetPort: raft}
+    - {name: gossip, appProtocol: tcp, port: 9291, targetPort: gossip}
+    - {name: http, appProtocol: tcp, port: 9391, targetPort: http}

@@ -20,9 +20,8 @@ spec:
     whenScaled: Retain
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: raftbroker
       annotations:
+        checksum/envoy: b4c40d88e88391d41d74d73e444c302d8118d299652653ff6593a65789e5b8c9
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:
@@ -62,174 +61,277 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 08c5a7dd2a107111b53ddcabce2d962761116154b54c7845f0e98616b2d6d201
+      labels:
+        app.kubernetes.io/name: raftbroker
     spec:
-      serviceAccountName: broker
-      automountServiceAccountToken: true
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 45
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      imagePullSecrets: []
-      nodeSelector: {}
-      tolerations: []
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: raftbroker
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: raftbroker
-      initContainers:
-        - name: own-name
-          image: "raftbroker:1.4.0-SNAPSHOT"
-          imagePullPolicy: IfNotPresent
-          command:
-            - bash
-            - -euc
-            - |
-              right=0
-              until [ "$right" = 3 ]; do
-                if getent ahosts "$POD_NAME.broker-peers" | cut -d ' ' -f 1 | grep -Fqx "$POD_IP"; then
-                  right=$((right + 1))
-                else
-                  right=0
-                fi
-                sleep 1
-              done
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - name: POD_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
-          resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 64Mi}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-        - name: contract
-          image: "raftbroker:1.4.0-SNAPSHOT"
-          imagePullPolicy: IfNotPresent
-          command: [cp, /opt/raftbroker/proto/raftbroker.protoset, /etc/envoy-contract/]
-          resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 64Mi}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: contract, mountPath: /etc/envoy-contract}
-        - name: envoy
-          restartPolicy: Always
-          image: "docker.io/envoyproxy/envoy:distroless-v1.40.0"
-          imagePullPolicy: IfNotPresent
-          command: [envoy]
-          args:
-            - --config-path
-            - /etc/envoy/sidecar.yaml
-            - --concurrency
-            - "2"
-            - --disable-hot-restart
-            - --reject-unknown-dynamic-fields
-          ports:
-            - {name: grpc-tls, containerPort: 8443}
-            - {name: envoy-metrics, containerPort: 9902}
-          readinessProbe:
-            tcpSocket: {port: grpc-tls}
-            periodSeconds: 5
-            failureThreshold: 2
-          resources: {"limits":{"memory":"256Mi"},"requests":{"cpu":"100m","memory":"64Mi"}}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: envoy, mountPath: /etc/envoy, readOnly: true}
-            - {name: contract, mountPath: /etc/envoy-contract, readOnly: true}
-            - {name: tls, mountPath: /etc/envoy-tls, readOnly: true}
-            - {name: proxy, mountPath: /etc/envoy-proxy, readOnly: true}
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: raftbroker
+            topologyKey: kubernetes.io/hostname
+      automountServiceAccountToken: true
       containers:
-        - name: broker
-          image: "raftbroker:1.4.0-SNAPSHOT"
-          imagePullPolicy: IfNotPresent
-          ports:
-            - {name: grpc, containerPort: 9091}
-            - {name: raft, containerPort: 9191}
-            - {name: gossip, containerPort: 9291}
-            - {name: http, containerPort: 9391}
-          envFrom:
-            - secretRef: {name: broker-secrets, optional: true}
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - {name: BROKER_NODE_ID, value: $(POD_NAME)}
-            - {name: BROKER_NODE_GRPC, value: "$(POD_NAME).broker-peers:9091"}
-            - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
-            - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
-            - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
-            - name: KUBERNETES_NODE_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: spec.nodeName
-            - {name: BROKERCTL_TLS_CA, value: /etc/raftbroker-tls/ca.crt}
-            - {name: BROKERCTL_TLS_CERT, value: /etc/raftbroker-tls/tls.crt}
-            - {name: BROKERCTL_TLS_KEY, value: /etc/raftbroker-tls/tls.key}
-            - {name: ROCKSDB_SHAREDLIB_DIR, value: /tmp}
-          startupProbe:
-            httpGet: {path: /healthz, port: http}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 150
-          readinessProbe:
-            httpGet: {path: /readyz, port: http}
-            periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 2
-          livenessProbe:
-            httpGet: {path: /healthz, port: http}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          lifecycle:
-            preStop:
-              exec:
-                command: [sleep, "5"]
-          resources: {"limits":{"memory":"768Mi"},"requests":{"cpu":"500m","memory":"768Mi"}}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/raftbroker}
-            - {name: config, mountPath: /etc/raftbroker, readOnly: true}
-            - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
-            - {name: files, mountPath: /etc/raftbroker-files, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
+      - env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: BROKER_NODE_ID
+          value: $(POD_NAME)
+        - name: BROKER_NODE_GRPC
+          value: $(POD_NAME).broker-peers:9091
+        - name: BROKER_NODE_RAFT
+          value: $(POD_NAME).broker-peers:9191
+        - name: BROKER_NODE_HTTP
+          value: $(POD_NAME).broker-peers:9391
+        - name: BROKER_NODE_GOSSIP
+          value: $(POD_NAME).broker-peers:9291
+        - name: KUBERNETES_NODE_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: spec.nodeName
+        - name: BROKERCTL_TLS_CA
+          value: /etc/raftbroker-tls/ca.crt
+        - name: BROKERCTL_TLS_CERT
+          value: /etc/raftbroker-tls/tls.crt
+        - name: BROKERCTL_TLS_KEY
+          value: /etc/raftbroker-tls/tls.key
+        - name: ROCKSDB_SHAREDLIB_DIR
+          value: /tmp
+        envFrom:
+        - secretRef:
+            name: broker-secrets
+            optional: true
+        image: raftbroker:1.4.0-SNAPSHOT
+        imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - "5"
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /healthz
+            port: http
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: broker
+        ports:
+        - containerPort: 9091
+          name: grpc
+        - containerPort: 9191
+          name: raft
+        - containerPort: 9291
+          name: gossip
+        - containerPort: 9391
+          name: http
+        readinessProbe:
+          failureThreshold: 2
+          httpGet:
+            path: /readyz
+            port: http
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 768Mi
+          requests:
+            cpu: 500m
+            memory: 768Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 150
+          httpGet:
+            path: /healthz
+            port: http
+          periodSeconds: 2
+          timeoutSeconds: 5
+        volumeMounts:
+        - mountPath: /var/lib/raftbroker
+          name: data
+        - mountPath: /etc/raftbroker
+          name: config
+          readOnly: true
+        - mountPath: /etc/raftbroker-tls
+          name: certificates
+          readOnly: true
+        - mountPath: /etc/raftbroker-files
+          name: files
+          readOnly: true
+        - mountPath: /tmp
+          name: tmp
+      enableServiceLinks: false
+      initContainers:
+      - command:
+        - bash
+        - -euc
+        - |
+          right=0
+          until [ "$right" = 3 ]; do
+            if getent ahosts "$POD_NAME.broker-peers" | cut -d ' ' -f 1 | grep -Fqx "$POD_IP"; then
+              right=$((right + 1))
+            else
+              right=0
+            fi
+            sleep 1
+          done
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        image: raftbroker:1.4.0-SNAPSHOT
+        imagePullPolicy: IfNotPresent
+        name: own-name
+        resources:
+          limits:
+            memory: 64Mi
+          requests:
+            cpu: 10m
+            memory: 16Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+      - command:
+        - cp
+        - /opt/raftbroker/proto/raftbroker.protoset
+        - /etc/envoy-contract/
+        image: raftbroker:1.4.0-SNAPSHOT
+        imagePullPolicy: IfNotPresent
+        name: contract
+        resources:
+          limits:
+            memory: 64Mi
+          requests:
+            cpu: 10m
+            memory: 16Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /etc/envoy-contract
+          name: contract
+      - args:
+        - --config-path
+        - /etc/envoy/sidecar.yaml
+        - --concurrency
+        - "2"
+        - --disable-hot-restart
+        - --reject-unknown-dynamic-fields
+        command:
+        - envoy
+        image: docker.io/envoyproxy/envoy:distroless-v1.40.0
+        imagePullPolicy: IfNotPresent
+        name: envoy
+        ports:
+        - containerPort: 8443
+          name: grpc-tls
+        - containerPort: 9902
+          name: envoy-metrics
+        readinessProbe:
+          failureThreshold: 2
+          periodSeconds: 5
+          tcpSocket:
+            port: grpc-tls
+        resources:
+          limits:
+            memory: 256Mi
+          requests:
+            cpu: 100m
+            memory: 64Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /etc/envoy
+          name: envoy
+          readOnly: true
+        - mountPath: /etc/envoy-contract
+          name: contract
+          readOnly: true
+        - mountPath: /etc/envoy-tls
+          name: tls
+          readOnly: true
+        - mountPath: /etc/envoy-proxy
+          name: proxy
+          readOnly: true
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: broker
+      terminationGracePeriodSeconds: 45
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/name: raftbroker
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
       volumes:
-        - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
-        - name: config
-          downwardAPI:
-            items:
-              - {path: broker.yaml, fieldRef: {fieldPath: "metadata.annotations['raftbroker.org/broker.yaml']"}}
-        - {name: files, secret: {secretName: broker-files, optional: true, defaultMode: 0440}}
-        - {name: tmp, emptyDir: {sizeLimit: 128Mi}}
-        - name: envoy
-          projected:
-            sources:
-              - configMap: {name: broker-envoy}
-              - configMap: {name: broker-envoy-limits}
-        - {name: contract, emptyDir: {sizeLimit: 1Mi}}
-        - {name: tls, secret: {secretName: broker-proxy, defaultMode: 0440}}
-        - {name: proxy, secret: {secretName: broker-proxy, defaultMode: 0440}}
+      - name: certificates
+        secret:
+          defaultMode: 288
+          secretName: broker-nodes
+      - downwardAPI:
+          items:
+          - fieldRef:
+              fieldPath: metadata.annotations['raftbroker.org/broker.yaml']
+            path: broker.yaml
+        name: config
+      - name: files
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: broker-files
+      - emptyDir:
+          sizeLimit: 128Mi
+        name: tmp
+      - name: envoy
+        projected:
+          sources:
+          - configMap:
+              name: broker-envoy
+          - configMap:
+              name: broker-envoy-limits
+      - emptyDir:
+          sizeLimit: 1Mi
+        name: contract
+      - name: tls
+        secret:
+          defaultMode: 288
+          secretName: broker-proxy
+      - name: proxy
+        secret:
+          defaultMode: 288
+          secretName: broker-proxy
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -249,7 +351,7 @@ spec:
   selector:
     app.kubernetes.io/name: raftbroker
   ports:
-    - {name: clients, port: 8443, targetPort: 8443}
+    - {name: clients, appProtocol: tcp, port: 8443, targetPort: 8443}
 ---
 apiVersion: v1
 kind: Service
@@ -263,10 +365,10 @@ spec:
   selector:
     app.kubernetes.io/name: raftbroker
   ports:
-    - {name: grpc, port: 9091, targetPort: grpc}
-    - {name: raft, port: 9191, targetPort: raft}
-    - {name: gossip, port: 9291, targetPort: gossip}
-    - {name: http, port: 9391, targetPort: http}
+    - {name: grpc, appProtocol: tcp, port: 9091, targetPort: grpc}
+    - {name: raft, appProtocol: tcp, port: 9191, targetPort: raft}
+    - {name: gossip, appProtocol: tcp, port: 9291, targetPort: gossip}
+    - {name: http, appProtocol: tcp, port: 9391, targetPort: http}
 ---
 apiVersion: v1
 kind: ServiceAccount

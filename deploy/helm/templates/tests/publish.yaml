@@ -1,6 +1,9 @@
 # "helm test": the cluster is healthy, and a client with a key can publish and fetch through the Service.
 apiVersion: v1
 kind: Pod
+{{ include "raftbroker.pod" (list . "raftbroker.testPod") }}
+
+{{- define "raftbroker.testPod" }}
 metadata:
   name: broker-test
   labels:
@@ -12,8 +15,6 @@ spec:
   restartPolicy: Never
   activeDeadlineSeconds: 240
   automountServiceAccountToken: false
-  {{- include "raftbroker.podSecurity" . | nindent 2 }}
-  {{- include "raftbroker.placement" . | nindent 2 }}
   containers:
     - name: test
       {{- include "raftbroker.image" . | nindent 6 }}
@@ -36,10 +37,10 @@ spec:
       resources:
         requests: {cpu: 100m, memory: 256Mi}
         limits: {memory: 256Mi}
-      {{- include "raftbroker.containerSecurity" . | nindent 6 }}
       volumeMounts:
         - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
         - {name: tmp, mountPath: /tmp}
   volumes:
-    - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
+    - {name: certificates, secret: {secretName: {{ include "raftbroker.nodesSecret" . }}, defaultMode: 0440}}
     - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
+{{- end }}

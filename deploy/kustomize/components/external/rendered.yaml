@@ -33,4 +33,4 @@ spec:
   selector:
     app.kubernetes.io/name: raftbroker
   ports:
-    - {name: clients, port: 8443, targetPort: 8443}
+    - {name: clients, appProtocol: tcp, port: 8443, targetPort: 8443}

@@ -22,3 +22,8 @@ spec:
         serverName: localhost
         ca:
           secret: {name: broker-metrics, key: ca.crt}
+    - port: envoy-metrics
+      path: /stats/prometheus
+      interval: 60s
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: broker-envoy}

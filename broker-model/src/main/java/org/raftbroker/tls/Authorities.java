@@ -5,11 +5,16 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
+import javax.security.auth.x500.X500Principal;
 
 /** Certificate authorities that are trusted for one purpose. Thread-safe. */
 public final class Authorities {
@@ -52,6 +57,29 @@ public final class Authorities {
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("TLS is not available in this JVM", e);
     }
+  }
+
+  /** Returns when the first certificate of a chain expires, including the CA that issued it. */
+  Instant expiryOf(X509Certificate[] chain) {
+    X500Principal issuer = chain[chain.length - 1].getIssuerX500Principal();
+    // During a renewal, the bundle contains the CA twice.
+    Optional<X509Certificate> root =
+        Stream.of(trust.getAcceptedIssuers())
+            .filter(ca -> ca.getSubjectX500Principal().equals(issuer))
+            .max(Comparator.comparing(Authorities::notAfter));
+    return Stream.concat(Stream.of(chain), root.stream())
+        .map(Authorities::notAfter)
+        .min(Comparator.naturalOrder())
+        .orElseThrow();
+  }
+
+  private static Instant notAfter(X509Certificate certificate) {
+    return certificate.getNotAfter().toInstant();
+  }
+
+  /** Verifies that a chain also permits server authentication. */
+  void checkServer(X509Certificate[] chain) throws CertificateException {
+    trust.checkServerTrusted(chain, "UNKNOWN");
   }
 
   /**

@@ -81,20 +81,21 @@ public final class NodeCertificates {
     Authorities clients = texts.clients == null ? null : new Authorities(texts.clients);
     try {
       requireNode(holder(chain, nodes, null), nodeId);
+      nodes.checkServer(chain);
     } catch (CertificateException e) {
       throw new IOException(
           String.format(
-              "other nodes would reject %s: %s; it must be valid for server and client"
+              "nodes or clients would reject %s: %s; it must be valid for server and client"
                   + " authentication, be signed by ca.crt, and have the URI %snodes/%s"
                   + " (brokerctl certs)",
               texts.chain.file(), e.getMessage(), prefix, nodeId),
           e);
     }
     own.replace(texts.key.keyOf(chain[0]), chain);
-    return new Loaded(texts, nodes, clients, chain[0].getNotAfter().toInstant());
+    return new Loaded(texts, nodes, clients, nodes.expiryOf(chain));
   }
 
-  /** Returns when this node's certificate expires. */
+  /** Returns when this node's certificate, or one of its CAs, expires. */
   public Instant expires() {
     return loaded.expires;
   }
@@ -134,7 +135,7 @@ public final class NodeCertificates {
       throw new CertificateException(name + " is not a node of this cluster");
     }
     clients.check(chain);
-    return new PeerIdentity(PeerIdentity.Kind.CLIENT, name, expires);
+    return new PeerIdentity(PeerIdentity.Kind.CLIENT, name, clients.expiryOf(chain));
   }
 
   private static String name(X509Certificate certificate) throws CertificateException {

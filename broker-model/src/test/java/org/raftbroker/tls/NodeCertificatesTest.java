@@ -21,16 +21,16 @@ final class NodeCertificatesTest {
   void loadsRenewedCertificateWithSameKey() throws Exception {
     X509Bundle first = node("n1").buildIssuedBy(authority);
     NodeCertificates files = start(first);
-    Instant later = Instant.parse("2099-01-01T00:00:00Z");
+    Instant renewedUntil = inHours(2);
 
     writeCertificate(
         node("n1")
             .publicKey(first.getKeyPair().getPublic())
-            .notAfter(later)
+            .notAfter(renewedUntil)
             .buildIssuedBy(authority));
 
     assertThat(files.reload()).isTrue();
-    assertThat(files.expires()).isEqualTo(later);
+    assertThat(files.expires()).isEqualTo(renewedUntil);
     assertThat(files.reload()).isFalse();
   }
 
@@ -89,6 +89,34 @@ final class NodeCertificatesTest {
         .hasMessageContaining("not to node n2");
   }
 
+  /** Regression test: seconds before an intermediate CA expired, the metric showed a year. */
+  @Test
+  void expiresWithTheFirstCertificateOfItsChain() throws Exception {
+    NodeCertificates files =
+        start(node("n1").notAfter(inHours(1_000_000)).buildIssuedBy(authority));
+    assertThat(files.expires()).isEqualTo(authority.getCertificate().getNotAfter().toInstant());
+    Instant soon = inHours(1);
+    X509Bundle intermediate =
+        new CertificateBuilder()
+            .subject("CN=intermediate")
+            .setIsCertificateAuthority(true)
+            .notAfter(soon)
+            .buildIssuedBy(authority);
+
+    assertThat(start(node("n1").buildIssuedBy(intermediate)).expires()).isEqualTo(soon);
+  }
+
+  @Test
+  void rejectsACertificateThatCannotServe() {
+    assertThatThrownBy(
+            () -> start(node("n1").addExtendedKeyUsageClientAuth().buildIssuedBy(authority)))
+        .hasMessageContaining("TLS server");
+  }
+
+  private static Instant inHours(int hours) {
+    return Instant.ofEpochSecond(Instant.now().getEpochSecond() + 3600L * hours);
+  }
+
   private static CertificateBuilder node(String id) throws URISyntaxException {
     return new CertificateBuilder()
         .subject("CN=" + id)
@@ -103,6 +131,6 @@ final class NodeCertificatesTest {
   }
 
   private void writeCertificate(X509Bundle own) throws IOException {
-    Files.writeString(directory.resolve("tls.crt"), own.getCertificatePEM());
+    Files.writeString(directory.resolve("tls.crt"), own.getCertificatePathPEM());
   }
 }

@@ -43,6 +43,7 @@ final class Security {
 
   private final @Nullable NodeCertificates certificates;
   private final Shards shards;
+  private final InstantSource clock;
   private final GroupService groups;
 
   Security(
@@ -55,6 +56,7 @@ final class Security {
       Scheduler timer) {
     this.certificates = own.certificates();
     this.shards = shards;
+    this.clock = clock;
     this.groups = groups;
     this.policy = new CurrentPolicy(editor);
     this.access =
@@ -97,7 +99,7 @@ final class Security {
     TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
   }
 
-  private static void reload(NodeCertificates files) throws IOException {
+  private void reload(NodeCertificates files) throws IOException {
     try {
       if (files.reload()) {
         log.atInfo().addKeyValue("expires", files.expires()).log("certificates reloaded");
@@ -106,6 +108,11 @@ final class Security {
       throw new IOException(
           "cannot load the new certificates; keeping the current certificates: " + e.getMessage(),
           e);
+    }
+    if (files.expires().isBefore(clock.instant())) {
+      throw new IOException(
+          "the node's certificate or one of its CAs expired at %s, so new connections fail; renew the files in security.certificates"
+              .formatted(files.expires()));
     }
   }
 }

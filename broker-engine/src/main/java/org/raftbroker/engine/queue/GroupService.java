@@ -397,6 +397,13 @@ public record GroupService(
     }
   }
 
+  /** Returns how many of a shard's messages are ready or in flight. */
+  public static long dueMessages(GroupState part) {
+    GroupDescription.Builder counts = GroupDescription.newBuilder();
+    addCounts(counts, part, part.getGroup().getBacklog());
+    return counts.getReady() + counts.getInFlight();
+  }
+
   /**
    * Divides a shard's backlog by state. The counts are capped, because the census is older than the
    * backlog.

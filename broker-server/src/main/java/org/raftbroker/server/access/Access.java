@@ -53,6 +53,30 @@ public final class Access {
    */
   public CompletableFuture<Caller> authenticate(
       @Nullable String authorization, @Nullable PeerIdentity holder, String address) {
+    boolean wasConfirmed =
+        policy.isConfirmed(); // before the lookup, which could find a revoked key
+    return identify(authorization, holder, address)
+        .thenApply(
+            caller -> {
+              if (!caller.principal().isUnrestricted()) {
+                requirePolicy(wasConfirmed);
+              }
+              return caller;
+            });
+  }
+
+  /**
+   * Authenticates a metrics scrape. It needs no quorum to confirm the policy, because the metrics
+   * report the loss of quorum. A key that was revoked while this node was down can therefore read
+   * them until the node has caught up.
+   */
+  public CompletableFuture<Caller> authenticateScrape(
+      @Nullable String authorization, String address) {
+    return identify(authorization, null, address);
+  }
+
+  private CompletableFuture<Caller> identify(
+      @Nullable String authorization, @Nullable PeerIdentity holder, String address) {
     if (!isSecured) {
       return CompletableFuture.completedFuture(caller(Principal.ANYONE, address));
     }
@@ -95,7 +119,7 @@ public final class Access {
    * is sufficient and the lookup leaks no useful information.
    */
   private Principal ownerOf(String key) {
-    requirePolicy();
+    boolean wasConfirmed = policy.isConfirmed();
     Principal owner =
         policy
             .get()
@@ -103,6 +127,7 @@ public final class Access {
                 ByteString.copyFrom(
                     Hashing.sha256().hashString(key, StandardCharsets.US_ASCII).asBytes()));
     if (owner == null) {
+      requirePolicy(wasConfirmed);
       throw new BrokerException(
           Reason.CREDENTIAL_INVALID,
           "the API key is unknown or revoked; create one with \"brokerctl keys create\"");
@@ -115,19 +140,16 @@ public final class Access {
   }
 
   private Caller caller(Principal principal, String address, BooleanSupplier isWithdrawn) {
-    if (!principal.isUnrestricted()) {
-      requirePolicy();
-    }
     Caller caller = new Caller(principal, address, isWithdrawn, () -> RateLimit.NONE, this);
     caller.requireUnexpired(Reason.CREDENTIAL_INVALID);
     return caller;
   }
 
-  private void requirePolicy() {
+  private void requirePolicy(boolean isConfirmed) {
     if (policy.isUnreadable()) {
       throw new BrokerException(Reason.ACCESS_UNAVAILABLE, CurrentPolicy.UNREADABLE);
     }
-    if (!policy.isConfirmed()) {
+    if (!isConfirmed) {
       throw CurrentPolicy.unknown();
     }
   }

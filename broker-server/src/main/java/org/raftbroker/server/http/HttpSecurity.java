@@ -30,8 +30,10 @@ public record HttpSecurity(SslContext tls, Access access) {
     if (!isApi && !request.path().equals("/metrics")) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
-    return access
-        .authenticate(request.requestHeaders().getFirst("Authorization"), null, request.address())
+    String authorization = request.requestHeaders().getFirst("Authorization");
+    return (isApi
+            ? access.authenticate(authorization, null, request.address())
+            : access.authenticateScrape(authorization, request.address()))
         .whenComplete(
             (caller, failure) -> {
               if (failure != null) {

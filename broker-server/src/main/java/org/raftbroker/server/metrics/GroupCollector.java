@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.proto.peer.GroupState;
 
@@ -36,6 +37,10 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
               "broker_group_backlog_messages",
               "Messages that the group has not settled",
               state -> state.getGroup().getBacklog()),
+          new Series(
+              "broker_group_due_messages",
+              "Messages that are ready or in flight",
+              GroupService::dueMessages),
           new Series(
               "broker_group_oldest_age_seconds",
               "How long the oldest unsettled message has been due",

@@ -62,6 +62,12 @@ class AccessTest {
   }
 
   @Test
+  void scrapeNeedsAKnownKeyButNoQuorum() {
+    assertThat(access.authenticateScrape("Bearer rbk_a", "")).isCompleted();
+    assertRejected(access.authenticateScrape("Bearer rbk_b", ""), Reason.ACCESS_UNAVAILABLE);
+  }
+
+  @Test
   void rejectsAnonymousCallersAndProxies() {
     policy.confirm();
 

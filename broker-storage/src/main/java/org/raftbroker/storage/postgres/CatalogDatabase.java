@@ -2,6 +2,9 @@ package org.raftbroker.storage.postgres;
 
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
@@ -14,6 +17,7 @@ import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Password;
 import org.raftbroker.time.DaemonThreads;
+import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -203,7 +207,7 @@ final class CatalogDatabase implements AutoCloseable {
     return server;
   }
 
-  /** Reads the password again for each connection. */
+  /** Reads the password and the type of the client key again for each connection. */
   private static final class ReloadingDataSource extends PGSimpleDataSource {
     private static final long serialVersionUID = 1L;
     private final transient Password login;
@@ -214,8 +218,22 @@ final class CatalogDatabase implements AutoCloseable {
 
     @Override
     public Connection getConnection() throws SQLException {
+      detectKeyAlgorithm();
       String current = login.current();
       return getConnection(getUser(), current.isEmpty() ? null : current);
+    }
+
+    /** The driver assumes RSA. */
+    private void detectKeyAlgorithm() throws SQLException {
+      String file = getSslCert();
+      if (file == null || !Files.isRegularFile(Path.of(file))) {
+        return;
+      }
+      try {
+        setPemKeyAlgorithm(Pem.read(Path.of(file)).certificates()[0].getPublicKey().getAlgorithm());
+      } catch (IOException e) {
+        throw new SQLException(e.getMessage(), e);
+      }
     }
   }
 

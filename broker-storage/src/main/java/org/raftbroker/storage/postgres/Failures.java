@@ -83,12 +83,10 @@ record Failures(PostgresConfig config) {
 
   private String unreachable(String output) {
     return String.format(
-        "cannot be reached or is not responding, or all %s connections of this node are"
-            + " busy; check that it is running and that postgres.url is correct (connection"
-            + " timeout %s s, response timeout %s s): %s",
+        "cannot be reached: %s (check that it is running, that postgres.url is correct, and that this node's %s connections are not all busy; connection timeout %s s, response timeout %s s)",
+        output,
         CatalogDatabase.MAX_CONNECTIONS,
         config.connectTimeout().toSeconds(),
-        config.queryTimeout().toSeconds(),
-        output);
+        config.queryTimeout().toSeconds());
   }
 }

@@ -41,11 +41,7 @@ final class OutageTest {
   @Test
   void tlsTrustsOnlyServersSignedByConfiguredCa(@TempDir Path directory) throws Exception {
     X509Bundle own = SelfSigned.forLoopback();
-    TestPostgres.sql(
-        "COPY (SELECT WHERE false) TO PROGRAM 'umask 077; echo \"%s\" >server.key; echo \"%s\" >server.crt'"
-            .formatted(own.getPrivateKeyPEM(), own.getCertificatePEM()));
-    TestPostgres.sql("ALTER SYSTEM SET ssl = on");
-    TestPostgres.restart(() -> {});
+    enableTls(own);
     Path ca = directory.resolve("ca.crt");
     Duration timeout = Duration.ofSeconds(20);
     PostgresConfig verifying =
@@ -71,8 +67,32 @@ final class OutageTest {
         assertThatThrownBy(() -> catalog.shard(0)).hasMessageContaining("SSL");
       }
     } finally {
-      TestPostgres.sql("ALTER SYSTEM RESET ssl");
-      TestPostgres.restart(() -> {});
+      disableTls();
+    }
+  }
+
+  /** Regression test: the driver read every PEM key as an RSA key. */
+  @Test
+  void presentsAnEcClientKey(@TempDir Path directory) throws Exception {
+    X509Bundle own = SelfSigned.forLoopback();
+    Path certificate = Files.writeString(directory.resolve("tls.crt"), own.getCertificatePEM());
+    Path key =
+        Files.writeString(Files.createTempFile(directory, "tls", ".key"), own.getPrivateKeyPEM());
+    String url = config.url() + "?sslmode=require&sslcert=" + certificate + "&sslkey=" + key;
+    enableTls(own);
+
+    try (var catalog =
+        new PostgresCatalog(
+            new PostgresConfig(
+                url, config.username(), config.password(), config.schema(), TIMEOUT, TIMEOUT),
+            "ours",
+            3)) {
+      catalog.open(0, LIFE);
+
+      TestPostgres.sql(
+          "DO 'BEGIN ASSERT EXISTS (SELECT FROM pg_stat_ssl WHERE client_dn IS NOT NULL); END'");
+    } finally {
+      disableTls();
     }
   }
 
@@ -89,7 +109,7 @@ final class OutageTest {
               long start = System.nanoTime();
               assertThatThrownBy(() -> catalog.record(step(1)))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or is not responding");
+                  .hasMessageContaining("cannot be reached");
               assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(limit);
             }
           });
@@ -106,7 +126,7 @@ final class OutageTest {
           () ->
               assertThatThrownBy(() -> catalog.shard(0))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or is not responding"));
+                  .hasMessageContaining("cannot be reached"));
 
       assertThat(catalog.shard(0)).isEmpty();
     }
@@ -122,7 +142,7 @@ final class OutageTest {
           () ->
               assertThatThrownBy(() -> catalog.record(step(2)))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or is not responding"));
+                  .hasMessageContaining("cannot be reached"));
 
       catalog.record(step(3));
       assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(3);
@@ -325,5 +345,19 @@ final class OutageTest {
 
   private static ArchiveStep step(long index) {
     return new ArchiveStep(0, LIFE, -1, index, List.of(), List.of(), List.of(), 0, 1, 1);
+  }
+
+  private static void enableTls(X509Bundle own) throws Exception {
+    TestPostgres.sql(
+        "COPY (SELECT WHERE false) TO PROGRAM 'umask 077; echo \"%s\" >server.key; echo \"%s\" >server.crt'"
+            .formatted(own.getPrivateKeyPEM(), own.getCertificatePEM()));
+    TestPostgres.sql("ALTER SYSTEM SET ssl = on");
+    TestPostgres.sql("ALTER SYSTEM SET ssl_ca_file = 'server.crt'");
+    TestPostgres.restart(() -> {});
+  }
+
+  private static void disableTls() throws Exception {
+    TestPostgres.sql("ALTER SYSTEM RESET ssl");
+    TestPostgres.restart(() -> {});
   }
 }

@@ -142,6 +142,7 @@ public final class Dispatcher {
                           .toBuilder()
                           .setGroup(group.toProto())
                           .setOldest(ages.last(group))
+                          .setCounts(ages.counts(group))
                           .build())
               .toList();
     } catch (StoreException e) {

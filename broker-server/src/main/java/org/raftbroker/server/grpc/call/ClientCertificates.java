@@ -32,16 +32,17 @@ public final class ClientCertificates extends ServerTransportFilter {
   private static final Attributes.Key<PeerIdentity> HOLDER =
       Attributes.Key.create("raftbroker-holder");
 
-  /** The header that carries the certificate of a proxy's client, as URL-encoded PEM. */
+  /** The header that carries the certificate chain of a proxy's client, as URL-encoded PEM. */
   private static final Metadata.Key<String> FORWARDED =
       Metadata.Key.of("raftbroker-client-certificate", Metadata.ASCII_STRING_MARSHALLER);
 
-  private static final int MAX_REMEMBERED = 1_000;
+  private static final int MAX_REMEMBERED_BYTES = 2 << 20;
 
   private final @Nullable NodeCertificates certificates;
   private final Cache<String, PeerIdentity> forwarded =
       CacheBuilder.newBuilder()
-          .maximumSize(MAX_REMEMBERED)
+          .maximumWeight(MAX_REMEMBERED_BYTES)
+          .weigher((String chain, PeerIdentity holder) -> chain.length())
           .expireAfterWrite(Duration.ofMinutes(1))
           .build();
 

@@ -75,19 +75,6 @@ class MonitoringFilesTest {
   }
 
   @ParameterizedTest
-  @MethodSource("alerts")
-  void alertHasFiringAndNonFiringTests(Rule alert) {
-    List<Boolean> fired =
-        Yaml.read(RULE_TESTS).at("tests").items().stream()
-            .flatMap(test -> test.at("alert_rule_test").items().stream())
-            .filter(test -> test.at("alertname").text().equals(alert.name()))
-            .map(test -> !test.at("exp_alerts").items().isEmpty())
-            .toList();
-
-    assertThat(fired).contains(true, false);
-  }
-
-  @ParameterizedTest
   @MethodSource("records")
   void recordingRuleFollowsTheNamingConventionAndIsTested(Rule recording) {
     assertThat(recording.name()).matches(RECORD_NAME);

@@ -141,16 +141,11 @@ final class Prometheus implements AutoCloseable {
             alert ->
                 new Alert(
                     alert.at("labels").at("alertname").text(),
-                    alert.at("labels").at("instance").text(),
+                    alert.at("labels").at("namespace").text(),
                     alert.at("state").text().equals("firing")));
   }
 
-  /**
-   * An alert in Prometheus.
-   *
-   * @param instance the affected node; empty if the alert does not concern a single node
-   */
-  record Alert(String name, String instance, boolean fires) {}
+  record Alert(String name, String namespace, boolean fires) {}
 
   private Yaml get(String call) {
     HttpResponse<String> response = send("/api/v1/" + call.replace("[]", "%5B%5D"));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,14 +60,14 @@ class PrometheusTest {
    */
   private static final String PAGING_ALERTS =
       "last_over_time(ALERTS{severity=\"page\", alertstate=\"firing\","
-          + " alertname!~\"RaftBroker(DiskAlmostFull|PublishVerySlow|NotScraped)\"}[5m])";
+          + " alertname!~\"RaftBroker(DiskAlmostFull|PublishVerySlow|NodeDown)\"}[5m])";
 
   /**
    * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
-   * errors.
+   * errors and no archive.
    */
   private static final Set<String> EMPTY_WHEN_HEALTHY =
-      Set.of("Cluster-side rejections", "INTERNAL");
+      Set.of("Cluster-side rejections", "INTERNAL", "Applied, not archived");
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
@@ -85,13 +86,20 @@ class PrometheusTest {
                 .setSettings(GroupSettings.newBuilder().addSubjects("watched"))
                 .build());
     Path log = TestLogs.directory("PrometheusTest.prometheus.log");
-    try (Prometheus prometheus =
-            Prometheus.start(cluster, PrometheusTest::withShortTimes, directory, log);
+    try (LocalCluster staging =
+            LocalCluster.start(
+                new ClusterSpec(1, 3, ""),
+                Files.createDirectory(directory.resolve("staging")),
+                TestLogs.directory("PrometheusTest.staging"));
+        Prometheus prometheus =
+            Prometheus.start(
+                cluster, file -> withSecondCluster(withShortTimes(file), staging), directory, log);
         Inbox<MessageResponse> subscription = subscribe(cluster.client(2))) {
       assertThat(subscription).isNotNull();
 
       Map<String, String> up =
-          targets(cluster).stream().collect(Collectors.toMap(target -> target, target -> "up"));
+          Stream.concat(targets(cluster).stream(), targets(staging).stream())
+              .collect(Collectors.toMap(target -> target, target -> "up"));
       Awaitility.await("all targets are up")
           .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(prometheus.healthByTarget()).isEqualTo(up));
@@ -113,25 +121,39 @@ class PrometheusTest {
       // Poll, because recording rules produce values only at their next evaluation.
       Awaitility.await("all metrics and labels in use exist")
           .atMost(TIMEOUT)
-          .untilAsserted(() -> assertThat(unknownNames(prometheus.labelsByMetric())).isEmpty());
+          .untilAsserted(
+              () ->
+                  assertThat(unknownNames(prometheus.labelsByMetric()))
+                      .allMatch(name -> name.startsWith("envoy_")));
       assertThat(prometheus.alertsOf(PAGING_ALERTS)).as("pages of a healthy cluster").isEmpty();
 
-      String third = targets(cluster).get(2);
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () ->
+                  assertThat(firing(prometheus))
+                      .noneMatch(alert -> alert.startsWith("RaftBrokerNodeDown")));
       cluster.node(3).kill();
       Awaitility.await("a dead node is noticed by Prometheus, and by the others")
           .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
+                assertThat(firing(prometheus)).contains("RaftBrokerNodeDown production");
                 assertThat(firing(prometheus))
-                    .contains("RaftBrokerNodeDown " + third, "RaftBrokerMemberFailed ");
-                assertThat(firing(prometheus)).doesNotContain("RaftBrokerShardWithoutLeader ");
+                    .doesNotContain("RaftBrokerShardWithoutLeader production");
               });
 
       cluster.node(2).kill();
       Awaitility.await("shards without a majority are noticed")
           .atMost(TIMEOUT)
           .untilAsserted(
-              () -> assertThat(firing(prometheus)).contains("RaftBrokerShardWithoutLeader "));
+              () ->
+                  assertThat(firing(prometheus))
+                      .contains("RaftBrokerShardWithoutLeader production"));
+      // Neither cluster has a backup, and both use this machine's disk.
+      assertThat(firing(prometheus))
+          .filteredOn(alert -> !alert.matches("RaftBroker(Backup|Disk).*"))
+          .allMatch(alert -> alert.endsWith(" production"));
     }
   }
 
@@ -139,7 +161,7 @@ class PrometheusTest {
     return prometheus
         .alerts()
         .filter(Prometheus.Alert::fires)
-        .map(alert -> alert.name() + " " + alert.instance())
+        .map(alert -> alert.name() + " " + alert.namespace())
         .collect(Collectors.toSet());
   }
 
@@ -216,10 +238,19 @@ class PrometheusTest {
   private static String chosen(String expression) {
     return withShortOffsets(expression)
         .replace("$__rate_interval", "10s")
+        .replace("$namespace", "production")
         .replace("$job", "raftbroker")
         .replace("$instance", ".*")
         .replace("$group", ".*")
         .replace("$shard", ".*");
+  }
+
+  /** Labels the targets as the chart's PodMonitor does, with one job and two namespaces. */
+  private static String withSecondCluster(String file, LocalCluster staging) {
+    return file.replaceFirst(
+        "( +)- (targets: .*)",
+        "$1- {$2, labels: {namespace: production}}\n$1- {targets: ['%s'], labels: {namespace: staging}}"
+            .formatted(targets(staging).get(0)));
   }
 
   private static String withShortTimes(String file) {

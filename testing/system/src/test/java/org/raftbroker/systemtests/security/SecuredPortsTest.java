@@ -356,7 +356,12 @@ class SecuredPortsTest {
   @Test
   void clientHasTheSamePermissionsWithAndWithoutEnvoy() throws Exception {
     String key = cluster.key("proxied", Action.PUBLISH);
-    X509Bundle shop = ofClient("spiffe://shop/proxied");
+    X509Bundle intermediate =
+        new CertificateBuilder()
+            .subject("CN=intermediate")
+            .setIsCertificateAuthority(true)
+            .buildIssuedBy(cluster.authority("clients"));
+    X509Bundle shop = named("spiffe://shop/proxied").buildIssuedBy(intermediate);
     cluster.grant("cert:spiffe://shop/proxied", "proxied.>", Action.PUBLISH);
 
     try (Envoy envoy =
@@ -439,6 +444,30 @@ class SecuredPortsTest {
       }
     }
     return all;
+  }
+
+  /** Regression test: the node returned 503, which hid the loss of quorum from Prometheus. */
+  @Test
+  void nodeThatRestartsWithoutAQuorumCanBeScraped() throws Exception {
+    String key = cluster.key("scraper", Action.FETCH);
+    cluster.grant("key:scraper", ">", Action.MONITOR);
+    cluster.nodes.killAll();
+
+    try {
+      cluster.nodes.node(1).start();
+
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .ignoreExceptionsInstanceOf(IOException.class)
+          .untilAsserted(
+              () ->
+                  assertThat(cluster.get(cluster.https(1) + "/metrics", key).body())
+                      .contains("broker_shard_leader_known{shard=\"0\"} 0"));
+      assertThat(cluster.get(cluster.https(1) + "/metrics", "rbk_unknown").statusCode())
+          .isEqualTo(503);
+    } finally {
+      cluster.nodes.restoreAllNodes();
+    }
   }
 
   @Test
