@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -26,6 +27,9 @@ type bearer func(context.Context) (string, error)
 
 func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
 	token, err := b(ctx)
+	if err == nil && token == "" {
+		err = errors.New("the token is empty")
+	}
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "%s: %v", tokenFailed, err)
 	}

@@ -43,12 +43,12 @@ type outbox struct {
 	failure *Error
 
 	// State of the current stream.
-	inFlight          map[int64]*Pending
-	inFlightBySubject map[string]int
-	resumed           map[string]bool
-	sent, answered    int64
-	slowStart         slowStart
-	hasStored         bool
+	inFlight                     map[int64]*Pending
+	inFlightBySubject            map[string]int
+	resumed                      map[string]bool
+	sent, answered               int64
+	slowStart                    slowStart
+	hasStored, startsWithSuspect bool
 	// suspect may have broken the stream.
 	suspect *Pending
 }
@@ -177,7 +177,8 @@ func (o *outbox) nextFrame(now time.Time) (*contract.PublishStreamRequest, int64
 
 // due returns the paused subjects that may be retried, in order.
 func (o *outbox) due(now time.Time) (subjects []string) {
-	if o.slowStart.retryBytes >= frameBytes {
+	isTestingSuspect := o.slowStart.isExceeded() || (o.startsWithSuspect && o.sent == 0 && len(o.unsent) > 0)
+	if o.slowStart.retryBytes >= frameBytes || isTestingSuspect {
 		return nil
 	}
 	for subject, pause := range o.paused {
@@ -300,14 +301,15 @@ func (o *outbox) rejectFrame(failure *Error) bool {
 	return true
 }
 
-// onBroken makes the next stream start slowly, and looks for a message that is too large for a proxy.
-func (o *outbox) onBroken(failure *Error, accepted bool) {
+// onBroken makes the next stream start slowly, and looks for a message that is too large for a proxy. It returns
+// whether it has blamed a message.
+func (o *outbox) onBroken(failure *Error, accepted bool) bool {
 	o.failure, o.slowStart.limit = failure, initialBytes
 	if !accepted && !failure.MayHaveHappened() {
 		o.markInFlightAsNotStored()
 	}
 	if !accepted || !failure.isTransportFailure() {
-		return
+		return false
 	}
 	for _, sequence := range slices.Sorted(maps.Keys(o.inFlight)) {
 		if message := o.inFlight[sequence]; message.bytes > suspectBytes && !message.wasRejected && !message.isFinished() {
@@ -315,12 +317,14 @@ func (o *outbox) onBroken(failure *Error, accepted bool) {
 			break
 		}
 	}
-	if o.suspect != nil && !o.hasStored {
-		if o.suspect.brokenStreams++; o.suspect.brokenStreams >= maxBrokenStreams {
-			text := fmt.Sprintf(undeliverable, o.suspect.bytes)
-			o.fail(o.suspect, &Error{Node: failure.Node, Code: codes.ResourceExhausted, Message: text, cause: failure})
-		}
+	if o.suspect == nil || o.hasStored || o.slowStart.sentBytes > o.suspect.bytes+initialBytes {
+		return false
 	}
+	if o.suspect.brokenStreams++; o.suspect.brokenStreams >= maxBrokenStreams {
+		text := fmt.Sprintf(undeliverable, o.suspect.bytes)
+		o.fail(o.suspect, &Error{Node: failure.Node, Code: codes.ResourceExhausted, Message: text, cause: failure})
+	}
+	return true
 }
 
 func (o *outbox) markInFlightAsNotStored() {
@@ -347,7 +351,7 @@ func (o *outbox) rewind() {
 		}
 	}
 	waiting := slices.DeleteFunc(o.unsent, func(m *Pending) bool { return m.isFinished() || isRequeued(m) })
-	o.unsent = slices.Concat(first, waiting, last)
+	o.unsent, o.startsWithSuspect = slices.Concat(first, waiting, last), len(first) > 0
 	o.inFlight, o.inFlightBySubject, o.resumed = map[int64]*Pending{}, map[string]int{}, map[string]bool{}
 	o.sent, o.answered, o.hasStored, o.suspect, o.slowStart = 0, 0, false, nil, slowStart{limit: o.slowStart.limit}
 }

@@ -315,15 +315,15 @@ func (p *Publisher) attempt() time.Duration {
 	if p.outbox.rejectFrame(failure) {
 		return 0
 	}
+	blamesMessage := p.outbox.onBroken(failure, p.accepted)
 	if failure.Code == codes.DeadlineExceeded {
 		p.silentAt = time.Now()
-	} else if p.outbox.hasStored || (p.accepted && time.Since(began) > longestPause) {
+	} else if blamesMessage || p.outbox.hasStored || (p.accepted && time.Since(began) > longestPause) {
 		p.retries = newRetries(p.client.nodes) // this is a new outage
 		if time.Since(p.silentAt) < silenceMemory {
 			p.client.nodes.prefer(node.address)
 		}
 	}
-	p.outbox.onBroken(failure, p.accepted)
 	pause := p.retries.pauseAfter(failure)
 	if p.retries.shouldFailFast() || !(p.retries.mayRetry(failure) || p.outbox.hasStored) {
 		p.outbox.failAll(failure)

@@ -68,10 +68,10 @@ func (r *retries) wait(ctx context.Context, failure *Error) error {
 	}
 }
 
-// mayRetry returns whether a failure that pauseAfter has counted is temporary. A rejected credential is retried once,
-// because it may have been replaced since it was read.
+// mayRetry returns whether a failure that pauseAfter has counted is temporary. A rejected credential is retried once
+// per connection, because it may have been replaced since it was read.
 func (r *retries) mayRetry(failure *Error) bool {
-	return failure.isTransient() || (failure.Code == codes.Unauthenticated && r.denials == 1)
+	return failure.isTransient() || (failure.Code == codes.Unauthenticated && r.denials <= r.nodes.count())
 }
 
 // pauseAfter returns how long to wait after a transient failure.

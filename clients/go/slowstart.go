@@ -13,8 +13,8 @@ const (
 // stream too. As in TCP (RFC 5681), the limit doubles with each round trip. Rejected messages are counted separately,
 // because they may be rejected again.
 type slowStart struct {
-	limit, firstAttemptBytes, retryBytes int64
-	widenedAt                            time.Time
+	limit, firstAttemptBytes, retryBytes, sentBytes int64
+	widenedAt                                       time.Time
 }
 
 func (s *slowStart) allows(message *Pending) bool {
@@ -22,7 +22,13 @@ func (s *slowStart) allows(message *Pending) bool {
 	return used == 0 || used+message.bytes <= s.limit
 }
 
-func (s *slowStart) onSent(message *Pending) { *s.counterOf(message) += message.bytes }
+func (s *slowStart) onSent(message *Pending) {
+	*s.counterOf(message) += message.bytes
+	s.sentBytes += message.bytes
+}
+
+// isExceeded returns whether a large message is in flight that the limit admits only alone.
+func (s *slowStart) isExceeded() bool { return s.firstAttemptBytes > s.limit }
 
 func (s *slowStart) onResult(message *Pending, now time.Time) {
 	*s.counterOf(message) -= message.bytes

@@ -169,7 +169,7 @@ function node(
     },
     async connect() {
       if ((await session.connect()) === "error") {
-        throw session.error();
+        throw session.error() ?? new Error("cannot connect");
       }
     },
     close: () => session.abort(),

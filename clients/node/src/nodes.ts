@@ -169,7 +169,11 @@ export class Nodes {
 function bearer(token: () => string | Promise<string>): Interceptor {
   return (next) => async (request) => {
     try {
-      request.header.set("authorization", `Bearer ${await token()}`);
+      const current = await token();
+      if (!current) {
+        throw new Error("the token is empty");
+      }
+      request.header.set("authorization", `Bearer ${current}`);
     } catch (cause) {
       const failure = new TokenError(`the token provider failed: ${cause}`, { cause });
       throw new ConnectError(failure.message, Code.Unavailable, {}, [], failure);

@@ -94,6 +94,7 @@ export class Outbox {
   private slowStart = new SlowStart();
   /** The message that may have broken the stream. */
   private suspect: Pending | undefined;
+  private startsWithSuspect = false;
   hasStored = false;
 
   /**
@@ -117,6 +118,7 @@ export class Outbox {
     this.sent = this.answered = 0;
     this.slowStart = new SlowStart(this.slowStart.limit);
     this.suspect = undefined;
+    this.startsWithSuspect = interrupted.some(goesFirst);
     this.hasStored = false;
   }
 
@@ -192,7 +194,10 @@ export class Outbox {
   nextFrame(now: number): Frame {
     this.slowStart.onTick(now);
     const frame: Frame = { messages: [], resumedSubjects: [], maxWaitMillis: FOREVER, bytes: 0 };
-    for (const [subject, pause] of this.mayRetry ? this.due(now) : []) {
+    const isTestingSuspect =
+      this.slowStart.isExceeded ||
+      (this.startsWithSuspect && this.sent === 0 && this.unsent.length > 0);
+    for (const [subject, pause] of this.mayRetry && !isTestingSuspect ? this.due(now) : []) {
       if (!this.inFlightBySubject.has(subject) && this.mayRetry) {
         this.resume(subject, pause, frame);
       }
@@ -323,8 +328,11 @@ export class Outbox {
     return true;
   }
 
-  /** Makes the next stream start slowly, and looks for a message that is too large for a proxy. */
-  onBroken(failure: BrokerError, accepted: boolean): void {
+  /**
+   * Makes the next stream start slowly, and looks for a message that is too large for a proxy.
+   * Returns whether it has blamed a message.
+   */
+  onBroken(failure: BrokerError, accepted: boolean): boolean {
     this.failure = failure;
     this.slowStart.limit = INITIAL_BYTES;
     if (!accepted && !failure.mayHaveHappened) {
@@ -336,16 +344,20 @@ export class Outbox {
       failure.reason ||
       failure.code === Code.DeadlineExceeded
     ) {
-      return;
+      return false;
     }
     const suspect = (this.suspect = [...this.inFlight.values()].find(
       ({ bytes, content, wasRejected }) => bytes > SUSPECT_BYTES && content && !wasRejected,
     ));
-    if (suspect && !this.hasStored && ++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
+    if (!suspect || this.hasStored || this.slowStart.sentBytes > suspect.bytes + INITIAL_BYTES) {
+      return false;
+    }
+    if (++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
       const text =
         `every stream broke while sending this message of ${suspect.bytes} bytes; ` +
         "a proxy probably limits the request size, such as nginx with client_max_body_size";
       this.finish(suspect, BrokerError.local(failure.node, Code.ResourceExhausted, text));
     }
+    return true;
   }
 }

@@ -263,15 +263,19 @@ export class Publisher {
   /** Handles a broken stream, and returns how long to wait before the next stream. */
   private onBroken(failure: BrokerError, began: number): number {
     const now = performance.now();
+    const blamesMessage = this.outbox.onBroken(failure, this.accepted);
     if (failure.code === Code.DeadlineExceeded) {
       this.silentAt = now;
-    } else if (this.outbox.hasStored || (this.accepted && now - began > LONGEST_PAUSE_MILLIS)) {
+    } else if (
+      blamesMessage ||
+      this.outbox.hasStored ||
+      (this.accepted && now - began > LONGEST_PAUSE_MILLIS)
+    ) {
       this.retries = new Retries(this.nodes); // this is a new outage
       if (now - this.silentAt < SILENCE_MEMORY_MILLIS) {
         this.nodes.prefer(this.address);
       }
     }
-    this.outbox.onBroken(failure, this.accepted);
     const millis = this.retries.pauseAfter(failure);
     if ((this.retries.mayRetry(failure) || this.outbox.hasStored) && !this.retries.shouldFailFast) {
       return millis;

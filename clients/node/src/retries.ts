@@ -64,10 +64,13 @@ export class Retries {
 
   /**
    * Returns whether a failure that `pauseAfter` has counted is temporary. A rejected credential is
-   * retried once, because it may have been replaced since it was read.
+   * retried once per connection, because it may have been replaced since it was read.
    */
   mayRetry(failure: BrokerError): boolean {
-    return failure.isTransient || (failure.code === Code.Unauthenticated && this.denials === 1);
+    return (
+      failure.isTransient ||
+      (failure.code === Code.Unauthenticated && this.denials <= this.nodes.count)
+    );
   }
 
   /** Returns how many milliseconds to wait. Jitter prevents many clients from retrying simultaneously. */

@@ -14,11 +14,17 @@ interface Message {
  * messages are counted separately, because they may be rejected again.
  */
 export class SlowStart {
+  sentBytes = 0;
   retryBytes = 0;
   private firstAttemptBytes = 0;
   private widenedAt = 0;
 
   constructor(public limit = Infinity) {}
+
+  /** Whether a large message is in flight that the limit admits only alone. */
+  get isExceeded(): boolean {
+    return this.firstAttemptBytes > this.limit;
+  }
 
   trySend({ bytes, wasRejected }: Message): boolean {
     const counter = wasRejected ? "retryBytes" : "firstAttemptBytes";
@@ -26,6 +32,7 @@ export class SlowStart {
       return false;
     }
     this[counter] += bytes;
+    this.sentBytes += bytes;
     return true;
   }
 

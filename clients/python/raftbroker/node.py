@@ -15,7 +15,7 @@ from raftbroker.contract.broker_pb2_grpc import BrokerStub
 from raftbroker.errors import BrokerError
 from raftbroker.fork import require_grpc, track
 from raftbroker.message import Start
-from raftbroker.options import ClientOptions
+from raftbroker.options import ClientOptions, Tls
 
 SILENCE = 25.0
 """How many seconds a stream may be idle, unless the client timeout is longer. The value is well above the 10 s progress
@@ -59,6 +59,7 @@ class Node:
         self.calls = 0
         self._token = options.get("token")
         self._tls = options.get("tls")
+        self._pems: list[bytes | None] = []
         self._settings = [*_CHANNEL_OPTIONS, _ANY_ADDRESS] if any_address else _CHANNEL_OPTIONS
         self._channel: grpc.aio.Channel | None = None
         self._retired = self._closed = False
@@ -68,18 +69,26 @@ class Node:
         if self._closed:
             raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed")
         require_grpc()
+        if self._tls and (self._channel is None or self._channel.get_state() is grpc.ChannelConnectivity.IDLE):
+            self._reload(self._tls)
         if self._channel is None:
-            if tls := self._tls:
-                try:
-                    credentials = grpc.ssl_channel_credentials(*tls._read())
-                except OSError as error:
-                    raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, f"no TLS files: {error}") from error
+            if self._tls:
+                credentials = grpc.ssl_channel_credentials(*self._pems)
                 self._channel = grpc.aio.secure_channel(self.address, credentials, options=self._settings)
             else:
                 self._channel = grpc.aio.insecure_channel(self.address, options=self._settings)
             self._loop = asyncio.get_running_loop()
             track(self._channel)
         return self._channel
+
+    def _reload(self, tls: Tls) -> None:
+        """Drops an unconnected channel whose certificates have changed."""
+        try:
+            pems = tls._read()
+        except OSError as error:
+            raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, f"no TLS files: {error}") from error
+        if pems != self._pems:
+            self._pems, self._channel = pems, None
 
     @property
     def broker(self) -> BrokerStub:
@@ -108,8 +117,12 @@ class Node:
             self._disconnecting = self._loop.create_task(self.disconnect())
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
+        if not self._token:
+            return ()
         try:
-            return (("authorization", f"Bearer {self._token()}"),) if self._token else ()
+            if not (token := self._token()):
+                raise ValueError("the token is empty")
+            return (("authorization", f"Bearer {token}"),)
         except Exception as error:
             raise BrokerError._of_token_provider(error, self.address) from error
 

@@ -13,8 +13,8 @@ from raftbroker.errors import BrokerError
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Tls:
-    """TLS settings. Each is the contents of a PEM file, or its path. Files can be rotated: they are read again whenever
-    the client replaces a connection that has failed or was rejected."""
+    """TLS settings. Each is the contents of a PEM file, or its path. Files can be rotated: they are read again for new
+    connections."""
 
     ca: bytes | Path | None = None
     """The CA certificates to trust. None uses gRPC's default roots."""
@@ -26,9 +26,17 @@ class Tls:
     def __post_init__(self) -> None:
         if not all(isinstance(pem, bytes | None) for pem in self._read()):
             raise TypeError("pass each TLS setting as bytes or as a pathlib.Path")
+        if bool(self.key) != bool(self.certificate):
+            raise ValueError("pass both a certificate and its key, or neither")
 
     def _read(self) -> list[bytes | None]:
-        return [pem.read_bytes() if isinstance(pem, Path) else pem for pem in (self.ca, self.key, self.certificate)]
+        return [_read_pem(pem) if isinstance(pem, Path) else pem for pem in (self.ca, self.key, self.certificate)]
+
+
+def _read_pem(file: Path) -> bytes:
+    if b"-----END" not in (pem := file.read_bytes()):  # gRPC aborts the process if a key is empty
+        raise OSError(f"{file} is not a complete PEM file")
+    return pem
 
 
 @dataclass(frozen=True, slots=True)

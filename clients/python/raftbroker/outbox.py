@@ -103,7 +103,7 @@ class Outbox:
         self._sent = self._answered = 0
         self._slow_start = SlowStart(limit)
         self._suspect: Pending | None = None  # may have broken the stream
-        self.has_stored = False
+        self.has_stored = self._starts_with_suspect = False
 
     def rewind(self) -> None:
         """Queues all unfinished messages for a new stream. The interrupted subjects go last, so that subjects take
@@ -120,6 +120,7 @@ class Outbox:
         waiting = [message for message in self._unsent if message in self.pending and message.subject not in requeued]
         self._unsent = deque(first + waiting + last)
         self._begin_stream(self._slow_start.limit)
+        self._starts_with_suspect = bool(first)
 
     def add(self, message: Pending) -> None:
         self.pending[message] = None
@@ -181,7 +182,8 @@ class Outbox:
         return frame.request, frame.size
 
     def _due(self, now: float) -> list[tuple[str, _Pause]]:
-        if self._slow_start.retry_bytes >= _FRAME_BYTES:
+        is_suspect_next = self._starts_with_suspect and self._unsent and not self._sent
+        if self._slow_start.retry_bytes >= _FRAME_BYTES or self._slow_start.is_exceeded or is_suspect_next:
             return []
         due = [(subject, pause) for subject, pause in self._paused.items() if pause.is_over(now, self._quotas)]
         return sorted(due, key=lambda entry: entry[1].rank())
@@ -259,21 +261,23 @@ class Outbox:
             self.finish(first, failure)
         return True
 
-    def on_broken(self, failure: BrokerError, accepted: bool) -> None:
-        """Makes the next stream start slowly, and looks for a message that is too large for a proxy."""
+    def on_broken(self, failure: BrokerError, accepted: bool) -> bool:
+        """Makes the next stream start slowly, and looks for a message that is too large for a proxy. Returns whether
+        it has blamed a message."""
         self.failure, self._slow_start.limit = failure, min(INITIAL_BYTES, self._frame_limit)
         if not (accepted or failure.may_have_happened):
             self._mark_in_flight_as_not_stored()
         if not (accepted and failure.is_outage) or failure.reason or failure.code is StatusCode.DEADLINE_EXCEEDED:
-            return
+            return False
         large = (message for message in self.in_flight.values() if message.size > _SUSPECT_BYTES)
-        self._suspect = next((each for each in large if each in self.pending and not each.was_rejected), None)
-        if (suspect := self._suspect) and not self.has_stored:
-            suspect.broken_streams += 1
-            if suspect.broken_streams >= _MAX_BROKEN_STREAMS:
-                self.finish(
-                    suspect, BrokerError(failure.node, StatusCode.RESOURCE_EXHAUSTED, _UNDELIVERABLE % suspect.size)
-                )
+        suspect = self._suspect = next((each for each in large if each in self.pending and not each.was_rejected), None)
+        if not suspect or self.has_stored or self._slow_start.sent_bytes > suspect.size + INITIAL_BYTES:
+            return False
+        suspect.broken_streams += 1
+        if suspect.broken_streams >= _MAX_BROKEN_STREAMS:
+            text = _UNDELIVERABLE % suspect.size
+            self.finish(suspect, BrokerError(failure.node, StatusCode.RESOURCE_EXHAUSTED, text))
+        return True
 
     def _mark_in_flight_as_not_stored(self) -> None:
         for message in self.in_flight.values():

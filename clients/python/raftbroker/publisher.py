@@ -257,13 +257,13 @@ class Publisher:
             if self._outbox.reject_frame(failure):
                 return 0
             now = time.monotonic()
+            blames_message = self._outbox.on_broken(failure, self._accepted)
             if silent:
                 self._silent_at = now
-            elif self._outbox.has_stored or (self._accepted and now - began > LONGEST_PAUSE):
+            elif blames_message or self._outbox.has_stored or (self._accepted and now - began > LONGEST_PAUSE):
                 self._retries = Retries(self._nodes)  # this is a new outage
                 if now - self._silent_at < _SILENCE_MEMORY:
                     self._nodes.prefer(node.address)
-            self._outbox.on_broken(failure, self._accepted)
             pause = self._retries.pause_after(failure)
             if (self._retries.may_retry(failure) or self._outbox.has_stored) and not self._retries.should_fail_fast:
                 return pause

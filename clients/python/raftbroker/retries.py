@@ -60,9 +60,11 @@ class Retries:
         await asyncio.sleep(pause)
 
     def may_retry(self, failure: BrokerError) -> bool:
-        """Returns whether a failure that `pause_after` has counted is temporary. A rejected credential is retried once,
-        because it may have been replaced since it was read."""
-        return failure.is_transient or (failure.code is grpc.StatusCode.UNAUTHENTICATED and self._denials == 1)
+        """Returns whether a failure that `pause_after` has counted is temporary. A rejected credential is retried once
+        per connection, because it may have been replaced since it was read."""
+        return failure.is_transient or (
+            failure.code is grpc.StatusCode.UNAUTHENTICATED and self._denials <= len(self._nodes)
+        )
 
     def pause_after(self, failure: BrokerError) -> float:
         """Returns how many seconds to wait after a transient failure."""

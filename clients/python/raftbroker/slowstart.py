@@ -14,6 +14,7 @@ class SlowStart:
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
+        self.sent_bytes = 0
         self._bytes = {False: 0, True: 0}  # by is_retry
         self._widened_at = 0.0
 
@@ -21,10 +22,16 @@ class SlowStart:
     def retry_bytes(self) -> int:
         return self._bytes[True]
 
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether a large message is in flight that the limit admits only alone."""
+        return self._bytes[False] > self.limit
+
     def try_send(self, size: int, is_retry: bool) -> bool:
         if (used := self._bytes[is_retry]) and used + size > self.limit:
             return False
         self._bytes[is_retry] += size
+        self.sent_bytes += size
         return True
 
     def on_result(self, size: int, is_retry: bool, now: float) -> None:

@@ -7,12 +7,13 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
+from pathlib import Path
 from types import SimpleNamespace
 
 import grpc
 import pytest
 
-from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSettings, Start
+from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSettings, Start, Tls
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServicer_to_server
 from raftbroker.requests import Requests
@@ -233,3 +234,14 @@ def test_reads_an_error_with_trailers() -> None:
     error = grpc.aio.AioRpcError(grpc.StatusCode.UNAVAILABLE, grpc.aio.Metadata(), trailers, "stopping")
 
     assert BrokerError.of(error, NOBODY[0]).is_outage
+
+
+def test_call_fails_while_a_key_file_is_being_replaced(tmp_path: Path) -> None:
+    """Regression test: gRPC aborted the process."""
+    key = tmp_path / "tls.key"
+    key.write_text("-----END")
+    with BlockingClient(NOBODY, tls=Tls(certificate=b"any", key=key)) as client:
+        key.write_text("")
+
+        with pytest.raises(BrokerError, match="not a complete PEM file"):
+            client.fetch("a", 1)

@@ -69,8 +69,7 @@ public abstract class CommandContext {
   /** Returns the servers to use. They are closed after the command. */
   public Servers servers() {
     if (servers == null) {
-      var unused = credentials.load(); // reports wrong options before the first call
-      servers = new Servers(addresses, timeout, credentials::load);
+      servers = new Servers(addresses, timeout, credentials.reloading());
     }
     return servers;
   }

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BearerToken;
 import picocli.CommandLine.Option;
@@ -59,6 +60,26 @@ public final class CredentialOptions {
       description =
           "A file containing an API key or a JWT. Default: the token in $$BROKERCTL_TOKEN.")
   @Nullable Path tokenFile;
+
+  /**
+   * Loads the files now, and again on each use. Files that are being replaced are not an error
+   * then.
+   */
+  Supplier<ChannelCredentials> reloading() {
+    return new Supplier<>() {
+      private ChannelCredentials lastUsable = load();
+
+      @Override
+      public synchronized ChannelCredentials get() {
+        try {
+          lastUsable = load();
+        } catch (Failure incomplete) {
+          // If the previous credentials are no longer valid, the call reports that.
+        }
+        return lastUsable;
+      }
+    };
+  }
 
   public ChannelCredentials load() {
     String token = token();

@@ -36,8 +36,12 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
   public void applyRequestMetadata(RequestInfo request, Executor mayBlock, MetadataApplier call) {
 
     try {
+      String current = token.get();
+      if (current.isEmpty()) {
+        throw new IllegalStateException("the token is empty");
+      }
       Metadata headers = new Metadata();
-      headers.put(AUTHORIZATION, "Bearer " + token.get());
+      headers.put(AUTHORIZATION, "Bearer " + current);
       call.apply(headers);
     } catch (RuntimeException e) {
       var failure = new ProviderException(e);

@@ -496,9 +496,12 @@ public final class BrokerClient implements AutoCloseable {
         return new Connection(open(factory.apply(address)), () -> open(factory.apply(address)));
       }
       Callable<ChannelCredentials> source = reload;
-      return new Connection(
-          open(Grpc.newChannelBuilder(address, credentials)),
-          source == null ? null : () -> open(Grpc.newChannelBuilder(address, source.call())));
+      Connection connection =
+          new Connection(
+              open(Grpc.newChannelBuilder(address, credentials)),
+              source == null ? null : () -> open(Grpc.newChannelBuilder(address, source.call())));
+      connection.reload(); // the first use of an address can be long after the client was built
+      return connection;
     }
 
     private ManagedChannel open(ManagedChannelBuilder<?> channel) {

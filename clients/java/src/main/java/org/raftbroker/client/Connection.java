@@ -35,6 +35,7 @@ final class Connection extends Channel {
 
   private final @Nullable Callable<ManagedChannel> reload;
   private volatile ManagedChannel channel;
+  private volatile long loadedNanos = System.nanoTime();
 
   // Guarded by this.
   private final List<ManagedChannel> replaced = new ArrayList<>();
@@ -52,7 +53,7 @@ final class Connection extends Channel {
 
   @Override
   public <Q, A> ClientCall<Q, A> newCall(MethodDescriptor<Q, A> method, CallOptions options) {
-    return channel.newCall(method, options);
+    return current().newCall(method, options);
   }
 
   @Override
@@ -60,7 +61,13 @@ final class Connection extends Channel {
     return channel.authority();
   }
 
+  /** Returns the channel, which has the current certificates if it is about to connect. */
   ManagedChannel current() {
+    if (reload != null
+        && channel.getState(false) == ConnectivityState.IDLE
+        && System.nanoTime() - loadedNanos >= SHORTEST_LIFE.toNanos()) {
+      reload();
+    }
     return channel;
   }
 
@@ -88,8 +95,8 @@ final class Connection extends Channel {
       return;
     }
     channel.enterIdle();
-    if (reload != null && handshakesLeft == MAX_HANDSHAKES) {
-      replace(reload);
+    if (handshakesLeft == MAX_HANDSHAKES) {
+      reload();
     }
     if (handshakesLeft > 1) {
       afterShortestLife(
@@ -101,11 +108,18 @@ final class Connection extends Channel {
     }
   }
 
-  /** A new key manager would not suffice, because a resumed TLS session keeps its certificate. */
-  private void replace(Callable<ManagedChannel> source) {
+  /**
+   * Replaces the channel if its certificates can change. A new key manager would not suffice,
+   * because a resumed TLS session keeps its certificate.
+   */
+  void reload() {
+    if (reload == null) {
+      return;
+    }
+    loadedNanos = System.nanoTime();
     ManagedChannel retired;
     try {
-      retired = exchange(source.call());
+      retired = exchange(reload.call());
     } catch (Exception e) {
       LOG.log(
           System.Logger.Level.WARNING,

@@ -191,7 +191,9 @@ final class PublishQueue {
   void resume(long nowNanos) {
     slowStart.onTick(nowNanos);
     quotas.values().removeIf(untilNanos -> nowNanos - untilNanos >= 0);
-    if (pauses.isEmpty() || !retries.isEmpty()) {
+    PendingPublish first = waiting.peek();
+    boolean isTestingSuspect = slowStart.isExceeded() || (first != null && first.turn < 0);
+    if (pauses.isEmpty() || !retries.isEmpty() || isTestingSuspect) {
       return;
     }
     Set<String> busy = subjectsInFlight();
@@ -253,15 +255,16 @@ final class PublishQueue {
 
   /**
    * Handles a broken call. The next call starts slowly, and with other messages, unless one message
-   * may be too large for a proxy.
+   * may be too large for a proxy. Returns whether that message was blamed.
    */
-  void onBroken(BrokerClientException why, boolean wasAccepted) {
+  boolean onBroken(BrokerClientException why, boolean wasAccepted) {
     slowStart.restart();
     if (!wasAccepted && why.isRejection()) {
       markInFlightAsNotStored();
     }
     PendingPublish suspect = wasAccepted && why.isTransportFailure() ? suspect() : null;
-    if (suspect != null && !hasStored && ++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
+    boolean isBlamed = suspect != null && !hasStored && slowStart.hasSentOnly(suspect);
+    if (suspect != null && isBlamed && ++suspect.brokenStreams >= MAX_BROKEN_STREAMS) {
       suspect.fail(BrokerClientException.undeliverable(suspect.bytes(), why));
     }
     Set<String> interrupted = subjectsInFlight();
@@ -280,6 +283,7 @@ final class PublishQueue {
       message.turn = (goesFirst ? Long.MIN_VALUE : 0) + turns++;
     }
     waiting.addAll(unsent);
+    return isBlamed;
   }
 
   private @Nullable PendingPublish suspect() {

@@ -221,7 +221,9 @@ final class PublishStream {
       return;
     }
     boolean hasStored = queue.hasStored();
-    queue.onBroken(why, attempt != null && attempt.isAccepted);
+    if (queue.onBroken(why, attempt != null && attempt.isAccepted)) {
+      rounds.reset(); // the node is not at fault
+    }
     endAttempt();
     nodes.report(ClientEvent.broken(METHOD, why));
     if (!why.isOutage() && !rounds.isSafeToRetry(why)) {

@@ -23,7 +23,7 @@ final class RetryRounds {
   private final Nodes nodes;
   private int failed;
   private int timeouts;
-  private boolean hasReauthenticated;
+  private int denials;
   private boolean awaitsToken;
   private long pauseMillis = FIRST_PAUSE_MILLIS;
 
@@ -60,7 +60,7 @@ final class RetryRounds {
   Duration next(BrokerClientException failure) {
     awaitsToken = failure.isTokenFailure();
     if (mayReauthenticate(failure)) {
-      hasReauthenticated = true;
+      denials++;
       nodes.failed(failure.node()); // a new certificate needs a new connection
       return Duration.ZERO;
     }
@@ -90,14 +90,17 @@ final class RetryRounds {
     return failure.wantsPause() || failure.neverSent() || mayReauthenticate(failure);
   }
 
-  /** A rejected credential is retried once, because it may have been replaced since it was read. */
+  /**
+   * A rejected credential is retried once per connection, because it may have been replaced since
+   * it was read.
+   */
   private boolean mayReauthenticate(BrokerClientException failure) {
-    return failure.code() == Code.UNAUTHENTICATED && !hasReauthenticated;
+    return failure.code() == Code.UNAUTHENTICATED && denials < nodes.count();
   }
 
   /** Resets the retry state after a successful call. */
   void reset() {
-    hasReauthenticated = false;
+    denials = 0;
     failed = 0;
     timeouts = 0;
     pauseMillis = FIRST_PAUSE_MILLIS;

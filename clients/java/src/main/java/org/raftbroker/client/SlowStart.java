@@ -17,6 +17,7 @@ final class SlowStart {
   private long limit = UNLIMITED;
   private long firstAttemptBytes;
   private long retryBytes;
+  private long sentBytes;
   private boolean hasNewResults;
   private long widenedNanos;
 
@@ -31,7 +32,18 @@ final class SlowStart {
     return used == 0 || used + message.bytes() <= limit;
   }
 
+  /** Returns whether a large message is in flight that the limit admits only alone. */
+  boolean isExceeded() {
+    return firstAttemptBytes > limit;
+  }
+
+  /** Returns whether the stream has carried little besides this message. */
+  boolean hasSentOnly(PendingPublish message) {
+    return sentBytes <= message.bytes() + INITIAL_BYTES;
+  }
+
   void onSent(PendingPublish message) {
+    sentBytes += message.bytes();
     count(message, message.bytes());
   }
 
@@ -42,6 +54,7 @@ final class SlowStart {
   }
 
   void onStreamEnded() {
+    sentBytes = 0;
     firstAttemptBytes = 0;
     retryBytes = 0;
   }

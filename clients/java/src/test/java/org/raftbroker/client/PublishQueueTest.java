@@ -359,6 +359,29 @@ final class PublishQueueTest {
     assertThat(send()).containsExactly("b4", "a3");
   }
 
+  /** Regression test: retries, or messages behind a throttled message, exceeded a proxy's limit. */
+  @Test
+  void largeMessageGoesBeforeRetriesAndIsNotBlamedForTheirBytes() {
+    add("rejected", 600_000);
+    send();
+    reject(1, 0);
+    PendingPublish large = add("a", 600_000);
+    send();
+
+    for (int call = 0; call < 5; call++) {
+      cut();
+      queue.resume(0);
+      assertThat(send()).containsExactly("a2");
+      for (int second = 0; second < 7; second++) {
+        queue.resume(Duration.ofSeconds(second).toNanos());
+      }
+      assertThat(send()).contains("rejected1");
+      reject(2, 0);
+    }
+
+    assertThat(large.id).isNotDone();
+  }
+
   @Test
   void outageDoesNotFailALargeMessage() {
     PendingPublish large = add("a", 100_000);

@@ -7,6 +7,8 @@ import static org.raftbroker.client.FailingNode.TOO_MANY_PENDING;
 
 import com.google.protobuf.ByteString;
 import com.google.rpc.Code;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
@@ -214,6 +216,18 @@ class RetryTest {
       assertThat(failure(client.reserve("orders", 10)).reason()).isEqualTo(reason);
 
       assertThat(two.calls()).isZero();
+    }
+  }
+
+  /** Regression test: the first connection to an address used the credentials from startup. */
+  @Test
+  void firstConnectionUsesTheCurrentCredentials() throws Exception {
+    var credentials =
+        List.of(TlsChannelCredentials.create(), InsecureChannelCredentials.create()).iterator();
+    try (FailingNode node = FailingNode.serving();
+        BrokerClient client =
+            BrokerClient.builder(node.address()).reloadingCredentials(credentials::next).build()) {
+      assertThat(get(client.reserve("orders", 1))).isOne();
     }
   }
 

@@ -39,7 +39,7 @@ final class ThrottledMessages {
   private static final Duration DEFAULT_UNORDERED_WAIT = Duration.ofSeconds(25);
 
   /** How long a tenant may keep a stream of calls from reading other subjects' messages. */
-  private static final Duration MAX_BLOCKING = Duration.ofSeconds(1);
+  private static final Duration MAX_BLOCKING = Duration.ofMillis(250);
 
   /** A maximum wait from which the sender is a bulk load, which prefers backpressure to errors. */
   private static final Duration BULK_WAIT = Duration.ofDays(1);

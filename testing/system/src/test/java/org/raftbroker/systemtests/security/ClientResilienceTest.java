@@ -241,6 +241,9 @@ class ClientResilienceTest {
     clients.forEach(client -> client.send("track", subject, 1, 0));
     clients.forEach(client -> client.send("reserve", subject, 1));
     clients.forEach(client -> client.await("event IncIdx", 3));
+    install("token", "");
+    clients.forEach(
+        client -> client.await("event IncIdx", client.printed("event IncIdx").size() + 3));
     install("token", key);
 
     awaitOutcome(clients, subject, 1, "stored");
