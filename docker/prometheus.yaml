@@ -11,7 +11,7 @@ scrape_configs:
   - job_name: raftbroker
     static_configs:
       - targets: ["n1:9391", "n2:9391", "n3:9391"]
-  - job_name: envoy
+  - job_name: broker-envoy
     metrics_path: /stats/prometheus
     static_configs:
       - targets: ["envoy:9902"]

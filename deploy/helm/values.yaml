@@ -59,7 +59,7 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
-# Merged with the nodes' anti-affinity.
+# podAntiAffinity applies only to the nodes, in addition to their own rule.
 affinity: {}
 priorityClassName: ""
 # The defaults meet the "restricted" Pod Security Standard. Any user ID works. If the platform assigns the IDs, as
@@ -74,7 +74,7 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 containerSecurityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-# Any other pod field, such as {spec: {runtimeClassName: gvisor}}. Maps are merged, and lists are replaced.
+# Any other pod field, such as {spec: {runtimeClassName: gvisor}}. Maps are merged, and lists are extended.
 podTemplate: {}
 
 # The service account of the nodes and the backup pods. Annotations can give it a cloud identity for S3.

@@ -49,12 +49,12 @@ HEALTHY = latency(0.01) | {
     "jvm_gc_max_data_size_bytes": 100,
     "process_files_max_files": 100,
 }
-DEAD_NODE = {"0:up": 0, 'broker_members state="up"': 2, 'broker_members state="failed"': 1}
+DEAD_NODE = {"0:up": 0, 'broker_members state="up"': 2, 'broker_member_down member="n0"': 1}
 STALLED_GROUP = {'0:broker_group_oldest_age_seconds group="g",shard="0"': 1000}
 
 FAULTS = [
     ("NodeDown", {"0:up": 0}),
-    ("NodeDown", {'1:broker_members state="stopped"': 1}),
+    ("NodeDown", {'1:broker_member_down member="n0"': 1}),
     ("NodeRestarts", {"0:process_start_time_seconds": Rate(60)}),
     ("UnderReplicated", {'0:broker_condition type="UNDER_REPLICATED"': 1}),
     ("TargetsMissing", {"0:up": None}),
@@ -104,7 +104,6 @@ BELOW_THRESHOLDS = (
     | {
         '0:broker_group_paused group="g",shard="0"': 1,
         '0:broker_group_oldest_age_seconds group="h",shard="0"': 600,
-        'broker_members state="left"': 1,
         "broker_certificate_expiry_timestamp_seconds": 8 * DAY,
         'broker_shard_commit_index shard="0"': Rate(100),
         'broker_shard_term shard="0"': Rate(0.25),
@@ -190,6 +189,10 @@ def test_event_alerts(check, names, event):
 
 def test_no_brief_fault_alerts(check):
     check("", 180, lambda minute: {k: v for _, fault in FAULTS for k, v in fault.items()} if minute == FAULT_MINUTE else {})
+
+
+def test_rolling_restart_does_not_alert(check):
+    check("", 15, lambda minute: {f"{minute // 3}:up": 0, f'broker_member_down member="n{minute // 3}"': 1})
 
 
 def test_nothing_alerts_below_the_thresholds(check):

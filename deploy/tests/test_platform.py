@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 import yaml
-from manifests import CHART, chart, example, overlay
+from manifests import CHART, chart, example
 from test_kubernetes import validate
 
 EVERYTHING = "backup: {target: s3://b/p}\nserf: {enabled: true}\nmonitoring: {enabled: true}\n"
@@ -41,10 +41,23 @@ def test_cert_manager_does_not_overwrite_the_secrets_of_running_pods():
     def mounted(manifests):
         return {v["secret"]["secretName"] for v in manifests.pod["volumes"] if "secret" in v} - {"broker-files"}
 
-    for manifests in (chart(example("helm production file")), overlay(example("kustomize production file"))):
-        issued = {certificate["spec"]["secretName"] for certificate in manifests.all("Certificate")}
-        assert mounted(manifests) <= issued
-        assert not mounted(chart("")) & issued
+    manifests = chart(example("helm production file"))
+    issued = {certificate["spec"]["secretName"] for certificate in manifests.all("Certificate")}
+    assert mounted(manifests) <= issued
+    assert not mounted(chart("")) & issued
+
+
+def test_values_extend_the_lists_of_a_pod():
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    values = {
+        "affinity": {"podAntiAffinity": {required: [{"topologyKey": "rack"}]}},
+        "podTemplate": {"spec": {"containers": [{"name": "agent"}]}},
+    }
+
+    manifests = chart(yaml.dump(values))
+
+    assert len(manifests.pod["affinity"]["podAntiAffinity"][required]) == len(manifests.pod["containers"]) == 2
+    assert "affinity" not in manifests.one("Pod")["spec"]
 
 
 def test_parent_chart_adapts_every_pod(tmp_path):

@@ -104,11 +104,13 @@ groups:
 
   - name: raftbroker-nodes
     rules:
-      # Longer than a restart takes. Per cluster, because the target of a dead pod vanishes or changes its address.
+      # Longer than a restart takes. The target of a dead pod vanishes, so the other members report it too, and
+      # the last two conditions cover the loss of all pods.
       - alert: RaftBrokerNodeDown
         expr: >-
-          count by (namespace, job) (up{job=~"raftbroker.*"} == 0)
-          or max by (namespace, job) (broker_members{state=~"failed|stopped|unseen"} > 0)
+          up{job=~"raftbroker.*"} == 0
+          or max by (namespace, job, member) (broker_member_down) == 1
+          or max by (namespace, job) (up{job=~"raftbroker.*"}) == 0
           or absent(up{job=~"raftbroker.*"})
         for: 5m
         labels:
@@ -116,17 +118,19 @@ groups:
         annotations:
           summary: A node of {{ $labels.job }} is down
           description: >-
-            Prometheus or the other members cannot reach a node. Its shards cannot tolerate another replica
-            failure. Run brokerctl cluster to find the node.
+            {{ or $labels.member $labels.instance "Every node" }} is unreachable for Prometheus or the other members.
+            Its shards cannot tolerate another replica failure.
           runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerNodeRestarts
-        expr: changes(process_start_time_seconds{job=~"raftbroker.*"}[30m]) > 0
-        for: 70m
+        expr: >-
+          changes(process_start_time_seconds{job=~"raftbroker.*"}[1h]) > 2
+          and changes(process_start_time_seconds{job=~"raftbroker.*"}[20m]) > 0
+        for: 22m
         labels:
           severity: ticket
         annotations:
           summary: RaftBroker node {{ $labels.instance }} is crash looping
-          description: The node has restarted at least every 30 minutes for more than an hour.
+          description: The node has started {{ $value }} times in the last hour, and keeps restarting.
           runbook: docs/operations/runbooks/nodes.md#crash-loop
       # Aggregated, because the condition moves with the shard's leader.
       - alert: RaftBrokerUnderReplicated

@@ -44,15 +44,30 @@ pod's own template. The pod's own labels and annotations take precedence, becaus
 {{- range $key, $value := dict "labels" $values.podLabels "annotations" $values.podAnnotations }}
 {{- with $value }}{{ $_ := merge $pod.metadata (dict $key (deepCopy .)) }}{{ end }}
 {{- end }}
+{{- $_ := required "podSecurityContext is missing; instead of --reuse-values, use --reset-then-reuse-values" $values.podSecurityContext }}
 {{- $security := ternary (omit $values.podSecurityContext "enabled") dict $values.podSecurityContext.enabled }}
-{{- $common := dict "securityContext" $security "imagePullSecrets" $values.image.pullSecrets }}
-{{- range $key, $value := merge $common (pick $values "affinity" "nodeSelector" "priorityClassName" "tolerations") }}
-{{- with $value }}{{ $_ := mergeOverwrite $pod.spec (dict $key (deepCopy .)) }}{{ end }}
+{{- $affinity := eq (last .) "raftbroker.nodePod" | ternary $values.affinity (omit $values.affinity "podAntiAffinity") }}
+{{- $common := dict "securityContext" $security "affinity" $affinity "imagePullSecrets" $values.image.pullSecrets }}
+{{- range $key, $value := merge $common (pick $values "nodeSelector" "priorityClassName" "tolerations") }}
+{{- with $value }}{{ include "raftbroker.extend" (list $pod.spec (dict $key .)) }}{{ end }}
 {{- end }}
 {{- range concat $pod.spec.containers ($pod.spec.initContainers | default list) }}
 {{- $_ := set . "securityContext" $values.containerSecurityContext }}
 {{- end }}
-{{- mergeOverwrite $pod (deepCopy $values.podTemplate) | toYaml }}
+{{- include "raftbroker.extend" (list $pod $values.podTemplate) }}
+{{- toYaml $pod }}
+{{- end }}
+
+{{/* Merges the second map of a list into the first. Unlike mergeOverwrite, it appends to lists. */}}
+{{- define "raftbroker.extend" -}}
+{{- $target := first . }}
+{{- range $key, $value := last . }}
+{{- $old := get $target $key }}
+{{- if kindIs "map" $old }}{{ include "raftbroker.extend" (list $old $value) }}
+{{- else if kindIs "slice" $old }}{{ $_ := set $target $key (concat $old $value) }}
+{{- else }}{{ $_ := set $target $key (deepCopy $value) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Makes brokerctl use the nodes' certificate, which has all permissions. */}}

@@ -5,17 +5,3 @@ kind: Component
 
 resources:
   - rendered.yaml
-
-patches:
-  - target: {kind: StatefulSet, name: broker}
-    patch: |
-      apiVersion: apps/v1
-      kind: StatefulSet
-      metadata: {name: broker}
-      spec:
-        template:
-          spec:
-            volumes:
-              - {name: certificates, secret: {secretName: broker-nodes-issued}}
-              - {name: tls, secret: {secretName: broker-proxy-issued}}
-              - {name: proxy, secret: {secretName: broker-proxy-issued}}

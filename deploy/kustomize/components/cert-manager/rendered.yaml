@@ -17,7 +17,7 @@ kind: Certificate
 metadata:
   name: broker-nodes
 spec:
-  secretName: broker-nodes-issued
+  secretName: broker-nodes
   commonName: broker-nodes
   uris: ["raftbroker://raftbroker/nodes/*"]
   dnsNames:
@@ -38,7 +38,7 @@ kind: Certificate
 metadata:
   name: broker-proxy
 spec:
-  secretName: broker-proxy-issued
+  secretName: broker-proxy
   commonName: broker-proxy
   uris: ["raftbroker://raftbroker/proxies/envoy"]
   dnsNames:

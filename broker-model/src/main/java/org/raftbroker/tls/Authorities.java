@@ -6,7 +6,10 @@ import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
@@ -14,7 +17,6 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
-import javax.security.auth.x500.X500Principal;
 
 /** Certificate authorities that are trusted for one purpose. Thread-safe. */
 public final class Authorities {
@@ -61,16 +63,22 @@ public final class Authorities {
 
   /** Returns when the first certificate of a chain expires, including the CA that issued it. */
   Instant expiryOf(X509Certificate[] chain) {
-    X500Principal issuer = chain[chain.length - 1].getIssuerX500Principal();
-    // During a renewal, the bundle contains the CA twice.
-    Optional<X509Certificate> root =
-        Stream.of(trust.getAcceptedIssuers())
-            .filter(ca -> ca.getSubjectX500Principal().equals(issuer))
-            .max(Comparator.comparing(Authorities::notAfter));
-    return Stream.concat(Stream.of(chain), root.stream())
-        .map(Authorities::notAfter)
-        .min(Comparator.naturalOrder())
-        .orElseThrow();
+    List<Instant> expiries = new ArrayList<>();
+    for (X509Certificate certificate : chain) {
+      expiries.add(notAfter(certificate));
+      // During a renewal, the bundle contains the CA twice.
+      Optional<Instant> trustedUntil =
+          Stream.of(trust.getAcceptedIssuers())
+              .filter(
+                  ca -> ca.getSubjectX500Principal().equals(certificate.getIssuerX500Principal()))
+              .map(Authorities::notAfter)
+              .max(Comparator.naturalOrder());
+      if (trustedUntil.isPresent()) {
+        expiries.add(trustedUntil.get());
+        break; // the rest of the chain is not needed
+      }
+    }
+    return Collections.min(expiries);
   }
 
   private static Instant notAfter(X509Certificate certificate) {

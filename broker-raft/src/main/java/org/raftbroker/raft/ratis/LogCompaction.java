@@ -1,11 +1,13 @@
 package org.raftbroker.raft.ratis;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
@@ -52,6 +54,10 @@ final class LogCompaction {
 
   private long checkedNanos;
 
+  // Accessed only by compactStore().
+  private long flushedMapVersion;
+  private ByteString flushedPolicy = ByteString.EMPTY;
+
   private volatile boolean holdsGarbage;
 
   LogCompaction(RatisReplica replica, Disk disk) {
@@ -73,6 +79,7 @@ final class LogCompaction {
     long roomBytes =
         Math.max(1, Math.min(disk.budget().compactionBytes() / 2, disk.freeBytes() / 4));
     try {
+      flushChangedPolicy(store);
       if (store.compact(disk.isLow(), roomBytes)) {
         holdsGarbage = true;
       }
@@ -80,6 +87,23 @@ final class LogCompaction {
       stopIfBroken(store, e);
       throw e;
     }
+  }
+
+  /**
+   * A node cannot replay its log without a quorum, but needs the access policy to serve its metrics
+   * then.
+   */
+  private void flushChangedPolicy(RocksShardStore store) {
+    var map = replica.reader().clusterMap();
+    if (map.version() <= flushedMapVersion) {
+      return;
+    }
+    ByteString policy = ClusterMap.decode(ByteString.copyFrom(map.content())).accessPolicy();
+    if (!policy.equals(flushedPolicy)) {
+      store.flush();
+    }
+    flushedMapVersion = map.version();
+    flushedPolicy = policy;
   }
 
   /** Takes the replica out of service, so that it is repaired or reopened. */

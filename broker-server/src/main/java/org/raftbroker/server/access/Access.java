@@ -67,8 +67,8 @@ public final class Access {
 
   /**
    * Authenticates a metrics scrape. It needs no quorum to confirm the policy, because the metrics
-   * report the loss of quorum. A key that was revoked while this node was down can therefore read
-   * them until the node has caught up.
+   * report the loss of quorum. A recently revoked key can therefore read them until the node has
+   * caught up.
    */
   public CompletableFuture<Caller> authenticateScrape(
       @Nullable String authorization, String address) {

@@ -10,6 +10,10 @@ import io.micrometer.core.instrument.distribution.CountAtBucket;
 import io.micrometer.core.instrument.distribution.HistogramSnapshot;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.prometheus.metrics.model.registry.Collector;
+import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
+import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
+import io.prometheus.metrics.model.snapshots.Labels;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -180,6 +184,7 @@ public final class BrokerMetrics
    * members report 0. Call once.
    */
   public void watch(Membership membership) {
+    registry.getPrometheusRegistry().register((Collector) () -> membersDown(membership));
     for (Presence presence : Presence.values()) {
       gauge(
           "broker.members",
@@ -462,5 +467,20 @@ public final class BrokerMetrics
         .description(description)
         .serviceLevelObjectives(buckets)
         .register(registry);
+  }
+
+  private static GaugeSnapshot membersDown(Membership membership) {
+    GaugeSnapshot.Builder gauge =
+        GaugeSnapshot.builder()
+            .name("broker_member_down")
+            .help("1 if this node sees the member as down, else 0");
+    for (var peer : membership.members()) {
+      gauge.dataPoint(
+          GaugeDataPointSnapshot.builder()
+              .labels(Labels.of("member", peer.id()))
+              .value(peer.presence().isDown() ? 1 : 0)
+              .build());
+    }
+    return gauge.build();
   }
 }

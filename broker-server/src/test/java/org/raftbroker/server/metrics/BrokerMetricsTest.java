@@ -282,7 +282,8 @@ class BrokerMetricsTest {
     assertThat(scrape())
         .contains("\nbroker_members{state=\"up\"} 2.0\n")
         .contains("\nbroker_members{state=\"failed\"} 1.0\n")
-        .contains("\nbroker_members{state=\"left\"} 0.0\n");
+        .contains("\nbroker_members{state=\"left\"} 0.0\n")
+        .containsPattern("broker_member_down.member=.* 1.0");
   }
 
   @Test

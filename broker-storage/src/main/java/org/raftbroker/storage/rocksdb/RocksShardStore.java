@@ -616,6 +616,11 @@ public final class RocksShardStore implements AutoCloseable {
     return garbage.compact(urgent, roomBytes, budget.shares());
   }
 
+  /** Makes all applied entries survive a crash without a replay of the log. */
+  public void flush() {
+    db.flush();
+  }
+
   /** Flushes the write buffers unless they are nearly empty, so that a checkpoint is quick. */
   public void flushIfWorthwhile() {
     if (db.bufferedBytes() >= StoreBudget.MIN_WRITE_BUFFER_BYTES) {

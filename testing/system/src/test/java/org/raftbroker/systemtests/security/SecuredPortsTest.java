@@ -451,6 +451,10 @@ class SecuredPortsTest {
   void nodeThatRestartsWithoutAQuorumCanBeScraped() throws Exception {
     String key = cluster.key("scraper", Action.FETCH);
     cluster.grant("key:scraper", ">", Action.MONITOR);
+    Awaitility.await("a few rounds of store maintenance, which flushes the policy")
+        .during(Duration.ofSeconds(5))
+        .atMost(TIMEOUT)
+        .until(() -> cluster.get(cluster.https(1) + "/metrics", key).statusCode() == 200);
     cluster.nodes.killAll();
 
     try {
