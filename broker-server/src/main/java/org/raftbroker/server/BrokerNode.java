@@ -442,7 +442,8 @@ public final class BrokerNode {
     // proceed in the meantime.
     membership.start(maintenance);
     controlPlane.start(maintenance, lookups);
-    security.start(maintenance);
+    security.start(
+        maintenance, () -> ratis.shards().all().get(CurrentMap.SHARD).reader().clusterMap());
     maintenance.repeat("raft-ports", RAFT_PORTS_PERIOD, RAFT_PORTS_PERIOD, ratis::checkPeerPorts);
     scheduler.every(TASK_LOG_PERIOD, TASK_LOG_PERIOD, scheduler.tasks()::logProblems);
     readiness.start();

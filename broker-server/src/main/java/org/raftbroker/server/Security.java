@@ -1,12 +1,16 @@
 package org.raftbroker.server;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.raft.Shards;
@@ -15,6 +19,8 @@ import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCertificates;
@@ -64,7 +70,11 @@ final class Security {
     this.quotas = new Quotas(policy::get, timer);
   }
 
-  void start(Scheduler maintenance) {
+  /**
+   * Starts the periodic tasks. {@code localMap} reads this node's replica, even if it has no
+   * leader.
+   */
+  void start(Scheduler maintenance, Supplier<VersionedMap> localMap) {
     BackgroundTask usage = maintenance.tasks().register("tenant-usage").withTimeout(COUNT_TIMEOUT);
     maintenance.every(Duration.ZERO, PERIOD, () -> usage.run(this::count));
     NodeCertificates files = certificates;
@@ -74,6 +84,7 @@ final class Security {
           Duration.ZERO,
           PERIOD,
           () -> {
+            preloadPolicy(localMap);
             policy.confirm();
             access.checkStreams();
           });
@@ -89,6 +100,21 @@ final class Security {
     return certificates == null || policy.isConfirmed()
         ? null
         : "the node has not loaded the access policy yet";
+  }
+
+  private void preloadPolicy(Supplier<VersionedMap> localMap) {
+    if (policy.isLoaded()) {
+      return;
+    }
+    try {
+      VersionedMap stored = localMap.get();
+      if (stored.version() > 0) {
+        policy.preload(
+            Policy.decode(ClusterMap.decode(ByteString.copyFrom(stored.content())).accessPolicy()));
+      }
+    } catch (StoreException e) {
+      log.atDebug().setCause(e).log("no local replica has the access policy");
+    }
   }
 
   private void count() throws InterruptedException, ExecutionException {

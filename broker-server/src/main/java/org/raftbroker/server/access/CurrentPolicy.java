@@ -21,6 +21,7 @@ public final class CurrentPolicy {
   private final MapEditor editor;
   private volatile Policy policy = ALLOWS_NOTHING;
   private volatile boolean unreadable;
+  private volatile boolean isLoaded;
   private volatile @Nullable CompletableFuture<?> confirmation;
 
   public CurrentPolicy(MapEditor editor) {
@@ -28,7 +29,22 @@ public final class CurrentPolicy {
     editor.current().watch(map -> follow(Policy.decode(map.accessPolicy())));
   }
 
-  private void follow(AccessPolicy stored) {
+  /**
+   * Uses the policy of a leaderless local replica until the cluster's map is known. It remains
+   * unconfirmed.
+   */
+  public synchronized void preload(AccessPolicy stored) {
+    if (!isLoaded) {
+      follow(stored);
+    }
+  }
+
+  public boolean isLoaded() {
+    return isLoaded;
+  }
+
+  private synchronized void follow(AccessPolicy stored) {
+    isLoaded = true;
     unreadable = !Policy.isRecognized(stored);
     policy = unreadable ? ALLOWS_NOTHING : new Policy(stored);
   }

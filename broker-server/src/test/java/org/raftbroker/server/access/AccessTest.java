@@ -17,6 +17,7 @@ import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ApiKey;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
@@ -63,6 +64,8 @@ class AccessTest {
 
   @Test
   void scrapeNeedsAKnownKeyButNoQuorum() {
+    policy.preload(AccessPolicy.getDefaultInstance()); // too late to replace the known policy
+
     assertThat(access.authenticateScrape("Bearer rbk_a", "")).isCompleted();
     assertRejected(access.authenticateScrape("Bearer rbk_b", ""), Reason.ACCESS_UNAVAILABLE);
   }
