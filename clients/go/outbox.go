@@ -304,7 +304,8 @@ func (o *outbox) rejectFrame(failure *Error) bool {
 // onBroken makes the next stream start slowly, and looks for a message that is too large for a proxy. It returns
 // whether it has blamed a message.
 func (o *outbox) onBroken(failure *Error, accepted bool) bool {
-	o.failure, o.slowStart.limit = failure, initialBytes
+	o.failure = failure
+	o.slowStart.restart()
 	if !accepted && !failure.MayHaveHappened() {
 		o.markInFlightAsNotStored()
 	}
@@ -353,5 +354,5 @@ func (o *outbox) rewind() {
 	waiting := slices.DeleteFunc(o.unsent, func(m *Pending) bool { return m.isFinished() || isRequeued(m) })
 	o.unsent, o.startsWithSuspect = slices.Concat(first, waiting, last), len(first) > 0
 	o.inFlight, o.inFlightBySubject, o.resumed = map[int64]*Pending{}, map[string]int{}, map[string]bool{}
-	o.sent, o.answered, o.hasStored, o.suspect, o.slowStart = 0, 0, false, nil, slowStart{limit: o.slowStart.limit}
+	o.sent, o.answered, o.hasStored, o.suspect, o.slowStart = 0, 0, false, nil, slowStart{limit: o.slowStart.limit, stall: o.slowStart.stall}
 }

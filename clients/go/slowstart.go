@@ -6,7 +6,8 @@ const (
 	initialBytes   = 16 << 10
 	unlimitedBytes = 1 << 40
 	// The limit also doubles after stallInterval without a result, which an unavailable shard delays.
-	stallInterval = 250 * time.Millisecond
+	stallInterval        = 250 * time.Millisecond
+	longestStallInterval = 4 * time.Second
 )
 
 // slowStart limits the bytes in flight after a broken stream, so that results arrive before a proxy can end the next
@@ -15,6 +16,17 @@ const (
 type slowStart struct {
 	limit, firstAttemptBytes, retryBytes, sentBytes int64
 	widenedAt                                       time.Time
+	stall                                           time.Duration
+	hasStalled                                      bool
+}
+
+// restart lowers the limit. A stream that broke after a stall may have sent too much too early, so the next stream
+// waits longer.
+func (s *slowStart) restart() {
+	s.limit, s.stall = initialBytes, min(4*s.stall, longestStallInterval)
+	if !s.hasStalled {
+		s.stall = stallInterval
+	}
 }
 
 func (s *slowStart) allows(message *Pending) bool {
@@ -38,7 +50,8 @@ func (s *slowStart) onResult(message *Pending, now time.Time) {
 func (s *slowStart) onTick(now time.Time) {
 	if s.firstAttemptBytes+s.retryBytes == 0 {
 		s.widenedAt = now
-	} else if now.Sub(s.widenedAt) >= stallInterval {
+	} else if now.Sub(s.widenedAt) >= s.stall {
+		s.hasStalled = s.hasStalled || 2*(s.firstAttemptBytes+s.retryBytes) > s.limit
 		s.limit, s.widenedAt = min(2*s.limit, unlimitedBytes), now
 	}
 }

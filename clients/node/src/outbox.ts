@@ -91,7 +91,7 @@ export class Outbox {
   private readonly resumed = new Set<string>();
   private sent = 0;
   private answered = 0;
-  private slowStart = new SlowStart();
+  private readonly slowStart = new SlowStart();
   /** The message that may have broken the stream. */
   private suspect: Pending | undefined;
   private startsWithSuspect = false;
@@ -116,7 +116,7 @@ export class Outbox {
     ];
     [this.inFlight, this.inFlightBySubject, this.resumed].forEach((state) => state.clear());
     this.sent = this.answered = 0;
-    this.slowStart = new SlowStart(this.slowStart.limit);
+    this.slowStart.beginStream();
     this.suspect = undefined;
     this.startsWithSuspect = interrupted.some(goesFirst);
     this.hasStored = false;
@@ -334,7 +334,7 @@ export class Outbox {
    */
   onBroken(failure: BrokerError, accepted: boolean): boolean {
     this.failure = failure;
-    this.slowStart.limit = INITIAL_BYTES;
+    this.slowStart.restart();
     if (!accepted && !failure.mayHaveHappened) {
       this.inFlight.forEach((message) => message.doubts--);
     }

@@ -2,6 +2,7 @@ export const INITIAL_BYTES = 16 << 10;
 
 /** The limit also doubles after this long without a result, which an unavailable shard delays. */
 const STALL_MILLIS = 250;
+const LONGEST_STALL_MILLIS = 4_000;
 
 interface Message {
   readonly bytes: number;
@@ -18,8 +19,22 @@ export class SlowStart {
   retryBytes = 0;
   private firstAttemptBytes = 0;
   private widenedAt = 0;
+  private limit = Infinity;
+  private stallMillis = STALL_MILLIS;
+  private hasStalled = false;
 
-  constructor(public limit = Infinity) {}
+  /** A stream that broke after a stall may have sent too much too early, so the next stream waits longer. */
+  restart(): void {
+    this.limit = INITIAL_BYTES;
+    this.stallMillis = this.hasStalled
+      ? Math.min(4 * this.stallMillis, LONGEST_STALL_MILLIS)
+      : STALL_MILLIS;
+  }
+
+  beginStream(): void {
+    this.sentBytes = this.retryBytes = this.firstAttemptBytes = 0;
+    this.hasStalled = false;
+  }
 
   /** Whether a large message is in flight that the limit admits only alone. */
   get isExceeded(): boolean {
@@ -45,7 +60,8 @@ export class SlowStart {
   onTick(now: number): void {
     if (this.firstAttemptBytes + this.retryBytes === 0) {
       this.widenedAt = now;
-    } else if (now - this.widenedAt >= STALL_MILLIS) {
+    } else if (now - this.widenedAt >= this.stallMillis) {
+      this.hasStalled ||= 2 * (this.firstAttemptBytes + this.retryBytes) > this.limit;
       this.limit *= 2;
       this.widenedAt = now;
     }

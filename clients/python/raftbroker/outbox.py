@@ -17,7 +17,7 @@ from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, Publis
 from raftbroker.errors import BrokerError
 from raftbroker.failures import Receipt
 from raftbroker.retries import FIRST_PAUSE
-from raftbroker.slowstart import INITIAL_BYTES, UNLIMITED_BYTES, SlowStart
+from raftbroker.slowstart import INITIAL_BYTES, SlowStart
 
 _FRAME_BYTES = 512 << 10
 """Limits the total message size per frame. A larger message gets its own frame."""
@@ -94,14 +94,15 @@ class Outbox:
         self.failure: BrokerError | None = None
         self._unsent: deque[Pending] = deque()
         self._last_stored = -1
-        self._begin_stream(UNLIMITED_BYTES)
+        self._slow_start = SlowStart()
+        self._begin_stream()
 
-    def _begin_stream(self, limit: int) -> None:
+    def _begin_stream(self) -> None:
         self.in_flight: dict[int, Pending] = {}
         self._in_flight_by_subject: Counter[str] = Counter()
         self._resumed: set[str] = set()
         self._sent = self._answered = 0
-        self._slow_start = SlowStart(limit)
+        self._slow_start.begin_stream()
         self._suspect: Pending | None = None  # may have broken the stream
         self.has_stored = self._starts_with_suspect = False
 
@@ -119,7 +120,7 @@ class Outbox:
                 (first if goes_first else last).append(message)
         waiting = [message for message in self._unsent if message in self.pending and message.subject not in requeued]
         self._unsent = deque(first + waiting + last)
-        self._begin_stream(self._slow_start.limit)
+        self._begin_stream()
         self._starts_with_suspect = bool(first)
 
     def add(self, message: Pending) -> None:
@@ -264,7 +265,8 @@ class Outbox:
     def on_broken(self, failure: BrokerError, accepted: bool) -> bool:
         """Makes the next stream start slowly, and looks for a message that is too large for a proxy. Returns whether
         it has blamed a message."""
-        self.failure, self._slow_start.limit = failure, min(INITIAL_BYTES, self._frame_limit)
+        self.failure = failure
+        self._slow_start.restart(min(INITIAL_BYTES, self._frame_limit))
         if not (accepted or failure.may_have_happened):
             self._mark_in_flight_as_not_stored()
         if not (accepted and failure.is_outage) or failure.reason or failure.code is StatusCode.DEADLINE_EXCEEDED:

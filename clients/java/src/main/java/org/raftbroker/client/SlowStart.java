@@ -14,14 +14,24 @@ final class SlowStart {
   /** The limit also doubles after this long without a result, which an unavailable shard delays. */
   private static final Duration STALL = Duration.ofMillis(250);
 
+  private static final Duration LONGEST_STALL = Duration.ofSeconds(4);
+
   private long limit = UNLIMITED;
+  private long stallNanos = STALL.toNanos();
+  private boolean hasStalled;
   private long firstAttemptBytes;
   private long retryBytes;
   private long sentBytes;
   private boolean hasNewResults;
   private long widenedNanos;
 
+  /**
+   * A stream that broke after a stall may have sent too much too early, so the next stream waits
+   * longer.
+   */
   void restart() {
+    stallNanos = hasStalled ? Math.min(4 * stallNanos, LONGEST_STALL.toNanos()) : STALL.toNanos();
+    hasStalled = false;
     limit = INITIAL_BYTES;
     hasNewResults = true;
   }
@@ -63,7 +73,8 @@ final class SlowStart {
     if (hasNewResults || firstAttemptBytes + retryBytes == 0) {
       hasNewResults = false;
       widenedNanos = nowNanos;
-    } else if (nowNanos - widenedNanos >= STALL.toNanos()) {
+    } else if (nowNanos - widenedNanos >= stallNanos) {
+      hasStalled |= 2 * (firstAttemptBytes + retryBytes) > limit;
       limit = Math.min(2 * limit, UNLIMITED);
       widenedNanos = nowNanos;
     }

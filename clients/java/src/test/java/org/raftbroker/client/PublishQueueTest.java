@@ -327,6 +327,24 @@ final class PublishQueueTest {
     assertThat(send()).containsExactly("resume a", "a1", "b3");
   }
 
+  /** Regression test: behind nginx, every call broke before a throttled message was stored. */
+  @Test
+  void waitsLongerForResultsIfSendingMoreBrokeTheCall() {
+    add("a", 10_000);
+    add("a", 10_000);
+    send();
+
+    for (int millis : List.of(250, 1_000, 4_000, 4_000)) {
+      cut();
+      assertThat(send()).containsExactly("a1");
+      queue.resume(0);
+      queue.resume(Duration.ofMillis(millis - 1).toNanos());
+      assertThat(queue.takeFrame(any -> 0)).isNull();
+      queue.resume(Duration.ofMillis(millis).toNanos());
+      assertThat(send()).containsExactly("a2");
+    }
+  }
+
   @Test
   void subjectsOfABrokenCallGoLast() {
     add("a");
@@ -372,8 +390,8 @@ final class PublishQueueTest {
       cut();
       queue.resume(0);
       assertThat(send()).containsExactly("a2");
-      for (int second = 0; second < 7; second++) {
-        queue.resume(Duration.ofSeconds(second).toNanos());
+      for (int minute = 0; minute < 7; minute++) {
+        queue.resume(Duration.ofMinutes(minute).toNanos());
       }
       assertThat(send()).contains("rejected1");
       reject(2, 0);
