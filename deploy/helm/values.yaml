@@ -63,7 +63,7 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 # The defaults meet the "restricted" Pod Security Standard. Any user ID works. If the platform assigns the IDs, as
-# OpenShift does, set podSecurityContext.enabled to false.
+# OpenShift does, set podSecurityContext.enabled to false, which keeps only runAsNonRoot and seccompProfile.
 podSecurityContext:
   enabled: true
   runAsNonRoot: true
@@ -74,7 +74,8 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 containerSecurityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-# Any other pod field, such as {spec: {runtimeClassName: gvisor}}. Maps are merged, and lists are extended.
+# Any other pod field, such as {spec: {runtimeClassName: gvisor}}. Maps are merged, and lists are extended, so you
+# can add containers, but not change the chart's own.
 podTemplate: {}
 
 # The service account of the nodes and the backup pods. Annotations can give it a cloud identity for S3.

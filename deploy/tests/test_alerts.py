@@ -204,6 +204,14 @@ def test_page_outlasts_the_target_of_the_dead_node(check):
     check("NodeDown", 11, lambda minute: DEAD_NODE if minute < 10 else vanished)
 
 
+def test_pages_outlast_a_restart_of_the_last_node(check):
+    alone = {f"{node}:{key}": None for node in (0, 1) for key in HEALTHY} | {'broker_members state="up"': 1}
+    reports = {'2:broker_member_down member="n0"': 1, '2:broker_shard_leader_known shard="0"': 0}
+    alone |= {'broker_member_down member="n0"': None}
+    restarting = dict.fromkeys(reports) | {"2:up": 0}
+    check("NodeDown ShardWithoutLeader", 10, lambda minute: alone | (reports if minute < 10 else restarting))
+
+
 @pytest.mark.parametrize("check", ["chart"], indirect=True)
 def test_page_outlasts_all_targets_of_an_installation(check):
     check("NodeDown", 11, lambda minute: {"up": 0} if minute < 10 else dict.fromkeys(HEALTHY))

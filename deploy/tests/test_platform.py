@@ -60,6 +60,10 @@ def test_values_extend_the_lists_of_a_pod():
     assert "affinity" not in manifests.one("Pod")["spec"]
 
 
+def test_null_removes_a_field():
+    assert "topologySpreadConstraints" not in chart("{affinity: null, podTemplate: {spec: {topologySpreadConstraints: null}}}").pod
+
+
 def test_parent_chart_adapts_every_pod(tmp_path):
     values = yaml.safe_load(example("parent values"))
     values["raftbroker"] |= yaml.safe_load(
@@ -88,6 +92,6 @@ serviceAccount: {annotations: {role: backup}}"""
         assert metadata["annotations"]["sidecar.istio.io/inject"] == "false"
         assert (spec["priorityClassName"], spec["runtimeClassName"]) == ("high", "gvisor")
         assert "nodeAffinity" in spec["affinity"]
-        assert "securityContext" not in spec
+        assert set(spec["securityContext"]) == {"runAsNonRoot", "seccompProfile"}
         for container in spec["containers"] + spec.get("initContainers", []):
             assert container["securityContext"]["readOnlyRootFilesystem"] is False

@@ -105,11 +105,14 @@ groups:
   - name: raftbroker-nodes
     rules:
       # Longer than a restart takes. The target of a dead pod vanishes, so the other members report it too, and
-      # the last two conditions cover the loss of all pods.
+      # the last two conditions cover the loss of all pods. last_over_time bridges a restart of the last node.
       - alert: RaftBrokerNodeDown
         expr: >-
           up{job=~"raftbroker.*"} == 0
-          or max by (namespace, job, member) (broker_member_down) == 1
+          or (
+            max by (namespace, job, member) (broker_member_down)
+            or max by (namespace, job, member) (last_over_time(broker_member_down[2m]))
+          ) == 1
           or max by (namespace, job) (up{job=~"raftbroker.*"}) == 0
           or absent(up{job=~"raftbroker.*"})
         for: 5m
@@ -241,7 +244,7 @@ groups:
     rules:
       # An election takes seconds. Uses what the replicas report, because Prometheus may not reach a healthy leader.
       - alert: RaftBrokerShardWithoutLeader
-        expr: job_shard:broker_shard_leader_known:max == 0
+        expr: (job_shard:broker_shard_leader_known:max or last_over_time(job_shard:broker_shard_leader_known:max[2m])) == 0
         for: 1m
         labels:
           severity: page

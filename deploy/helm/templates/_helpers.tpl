@@ -44,9 +44,10 @@ pod's own template. The pod's own labels and annotations take precedence, becaus
 {{- range $key, $value := dict "labels" $values.podLabels "annotations" $values.podAnnotations }}
 {{- with $value }}{{ $_ := merge $pod.metadata (dict $key (deepCopy .)) }}{{ end }}
 {{- end }}
-{{- $_ := required "podSecurityContext is missing; instead of --reuse-values, use --reset-then-reuse-values" $values.podSecurityContext }}
-{{- $security := ternary (omit $values.podSecurityContext "enabled") dict $values.podSecurityContext.enabled }}
-{{- $affinity := eq (last .) "raftbroker.nodePod" | ternary $values.affinity (omit $values.affinity "podAntiAffinity") }}
+{{- $_ := required "podSecurityContext is missing; to omit the user, set its field enabled to false; instead of --reuse-values, use --reset-then-reuse-values" $values.podSecurityContext }}
+{{- $security := omit $values.podSecurityContext "enabled" }}
+{{- if not $values.podSecurityContext.enabled }}{{ $security = pick $security "runAsNonRoot" "seccompProfile" }}{{ end }}
+{{- $affinity := eq (last .) "raftbroker.nodePod" | ternary $values.affinity (omit (default dict $values.affinity) "podAntiAffinity") }}
 {{- $common := dict "securityContext" $security "affinity" $affinity "imagePullSecrets" $values.image.pullSecrets }}
 {{- range $key, $value := merge $common (pick $values "nodeSelector" "priorityClassName" "tolerations") }}
 {{- with $value }}{{ include "raftbroker.extend" (list $pod.spec (dict $key .)) }}{{ end }}
@@ -63,7 +64,8 @@ pod's own template. The pod's own labels and annotations take precedence, becaus
 {{- $target := first . }}
 {{- range $key, $value := last . }}
 {{- $old := get $target $key }}
-{{- if kindIs "map" $old }}{{ include "raftbroker.extend" (list $old $value) }}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $target $key }}
+{{- else if kindIs "map" $old }}{{ include "raftbroker.extend" (list $old $value) }}
 {{- else if kindIs "slice" $old }}{{ $_ := set $target $key (concat $old $value) }}
 {{- else }}{{ $_ := set $target $key (deepCopy $value) }}
 {{- end }}
