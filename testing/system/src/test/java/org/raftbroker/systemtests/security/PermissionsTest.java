@@ -309,7 +309,7 @@ class PermissionsTest {
       cluster.change(ChangeAccessRequest.newBuilder().setRevokeKey("revoked"));
       cluster.nodes.client(1).publish("revoked.a", "secret");
 
-      assertThatThrownBy(own::next).hasMessageContaining("key:revoked was revoked");
+      assertThatThrownBy(own::next).hasMessageContainingAll("UNAUTHENTICATED", "revoked");
       assertThatThrownBy(publisher.publish("revoked.a", ByteString.EMPTY)::join)
           .hasMessageContaining("UNAUTHENTICATED");
     }
