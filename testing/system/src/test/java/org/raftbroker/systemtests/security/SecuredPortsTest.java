@@ -449,8 +449,8 @@ class SecuredPortsTest {
   /** Regression test: the node returned 503, which hid the loss of quorum from Prometheus. */
   @Test
   void nodeThatRestartsWithoutAQuorumCanBeScraped() throws Exception {
-    String key = cluster.key("scraper", Action.FETCH);
-    cluster.grant("key:scraper", ">", Action.MONITOR);
+    String key = cluster.key("pager", Action.FETCH);
+    cluster.grant("key:pager", ">", Action.MONITOR);
     Awaitility.await("a few rounds of store maintenance, which flushes the policy")
         .during(Duration.ofSeconds(5))
         .atMost(TIMEOUT)
