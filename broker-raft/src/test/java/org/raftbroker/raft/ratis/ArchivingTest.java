@@ -140,7 +140,7 @@ final class ArchivingTest {
   private final AtomicReference<@Nullable CrashPoint> crashAt = new AtomicReference<>();
   private volatile long searchMillis;
   private volatile boolean skipsRemovals;
-  private volatile boolean rejectsWrites;
+  private volatile long lastWritableId = Long.MAX_VALUE;
   private int level = FeatureLevel.supported();
   private final AtomicReference<@Nullable Durability> durability = new AtomicReference<>();
   private ArchiveConfig config = SMALL_STEPS;
@@ -596,17 +596,17 @@ final class ArchivingTest {
    */
   @Test
   void theRecoveryPointPrecedesTheOldestUnarchivedMessage() throws Exception {
-    keepLocalCopies();
+    keepLocalCopies(1);
+    lastWritableId = 1;
+    durability.set(Durability.DURABLE); // the rejected writes would delay each further check
     try (ThreeReplicas cluster = start("first")) {
       ReplicatedShard shard = cluster.node("n1").shard(0);
-      durability.set(Durability.PENDING);
+      stopArchivers();
       publish(cluster.node("n1"), orders, 1, 1);
-      await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 1).get() != null);
-      rejectsWrites = true;
       publish(cluster.node("n1"), orders, 2, 2);
       cluster.running().forEach(node -> node.shard(0).reads().readBarrier().join());
 
-      durability.set(null);
+      startArchivers(cluster);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> !catalog.subjects(0, "", 1).isEmpty());
 
       byte[] unarchived = shard.reader().stored(orders, 2, 1).get(0).frame();
@@ -764,6 +764,10 @@ final class ArchivingTest {
   }
 
   private void keepLocalCopies() {
+    keepLocalCopies(SMALL_STEPS.maxStepMessages());
+  }
+
+  private void keepLocalCopies(int stepMessages) {
     config =
         new ArchiveConfig(
             true,
@@ -771,7 +775,7 @@ final class ArchivingTest {
             Duration.ofMillis(20),
             Duration.ofHours(1),
             Duration.ofDays(1),
-            40,
+            stepMessages,
             1 << 20);
   }
 
@@ -1138,7 +1142,7 @@ final class ArchivingTest {
     public CompletableFuture<Receipt> write(
         List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
       crash(CrashPoint.BEFORE_ARCHIVE);
-      if (rejectsWrites) {
+      if (messages.stream().anyMatch(message -> message.id() > lastWritableId)) {
         throw new ArchiveException("the test rejects writes");
       }
       return archive
