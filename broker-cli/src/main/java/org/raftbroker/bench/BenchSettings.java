@@ -43,9 +43,9 @@ public record BenchSettings(
 
   /**
    * The maximum number of subjects. Limits memory use, because the benchmark tracks every subject's
-   * IDs.
+   * IDs in about 70 bytes.
    */
-  public static final int MAX_SUBJECTS = 10_000;
+  public static final int MAX_SUBJECTS = 1_000_000;
 
   public BenchSettings {
     servers = List.copyOf(servers);

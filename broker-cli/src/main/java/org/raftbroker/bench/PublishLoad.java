@@ -66,9 +66,9 @@ final class PublishLoad implements Load {
     long startNanos = System.nanoTime();
     for (int i = 0; i < used; i++) {
       Mode publishMode = modeOf(clients.all().get(i).broker(), mode);
-      // Each client starts at a different subject; otherwise all clients would hit the same subject
-      // at the same time.
-      int first = i;
+      // Spread the clients over the subjects, so that even a short run reaches all of them.
+      int client = i;
+      long first = (long) i * (subjects.count() / used) + Math.min(i, subjects.count() % used);
       callers.add(
           new Caller(
               Pacer.of(ratePerSecond / used, startNanos),
@@ -79,7 +79,7 @@ final class PublishLoad implements Load {
                       caller,
                       publishMode,
                       (int) ((first + number) % subjects.count()),
-                      body(number * used + first),
+                      body(number * used + client),
                       intended)));
     }
   }

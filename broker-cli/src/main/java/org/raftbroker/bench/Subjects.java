@@ -9,22 +9,21 @@ import java.util.stream.IntStream;
  * sender's message number {@code n} goes to subject {@code n % count}. Thread-safe.
  */
 final class Subjects {
-  private final List<String> names;
+  private final String prefix;
   private final List<IdLedger> ledgers;
 
   Subjects(String workload, int count) {
     String run = UUID.randomUUID().toString().substring(0, 8);
-    names =
-        IntStream.range(0, count).mapToObj(i -> "bench." + workload + "." + run + "." + i).toList();
+    prefix = "bench." + workload + "." + run + ".";
     ledgers = IntStream.range(0, count).mapToObj(i -> new IdLedger()).toList();
   }
 
   int count() {
-    return names.size();
+    return ledgers.size();
   }
 
   String name(int subject) {
-    return names.get(subject);
+    return prefix + subject;
   }
 
   long highest(int subject) {

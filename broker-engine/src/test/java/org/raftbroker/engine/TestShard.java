@@ -139,20 +139,28 @@ public final class TestShard
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
 
   public TestShard(Path directory) {
-    this(directory, JOURNAL_BYTES);
+    this(directory, 0, InstantSource.system());
   }
 
-  public TestShard(Path directory, long journalBytes) {
-    this(directory, journalBytes, 0, InstantSource.system(), null);
+  /** Creates a shard at the last feature level whose journal drops the rows of local messages. */
+  public static TestShard withJournalLimit(Path directory, long journalBytes) {
+    return new TestShard(
+        directory, journalBytes, FeatureLevel.RECOVERY, 0, InstantSource.system(), null);
   }
 
   public TestShard(Path directory, int number, InstantSource clock) {
-    this(directory, JOURNAL_BYTES, number, clock, null);
+    this(directory, JOURNAL_BYTES, FeatureLevel.supported(), number, clock, null);
   }
 
   /** Creates a replica that is not the leader, and does not serve until a test enables it. */
   public static TestShard follower(Path directory, int number, Cluster cluster) {
-    return new TestShard(directory, JOURNAL_BYTES, number, InstantSource.system(), cluster);
+    return new TestShard(
+        directory,
+        JOURNAL_BYTES,
+        FeatureLevel.supported(),
+        number,
+        InstantSource.system(),
+        cluster);
   }
 
   /** This node's ID, its peers, and the members that host replicas. */
@@ -161,6 +169,7 @@ public final class TestShard
   private TestShard(
       Path directory,
       long journalBytes,
+      int level,
       int number,
       InstantSource clock,
       @Nullable Cluster remote) {
@@ -170,7 +179,7 @@ public final class TestShard
     knowsLeader = isLeader;
     cluster = remote == null ? new Cluster("n1", this, List.of("n1"), 200) : remote;
     stores = new RocksStores(StoreConfig.DEFAULT, 1, 32 << 20, journalBytes, Long.MAX_VALUE);
-    store = open(directory, FeatureLevel.supported());
+    store = open(directory, level);
     var shared =
         new ReplicatedShard.Context(
             cluster.selfId,

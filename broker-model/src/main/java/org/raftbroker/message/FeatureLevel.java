@@ -24,11 +24,14 @@ public final class FeatureLevel {
    */
   public static final int RECOVERY = 4;
 
+  /** The level of release 1.4, whose journal covers all local messages. */
+  public static final int STREAMS = 5;
+
   private FeatureLevel() {}
 
   /** Returns the highest level that this binary can read and write. */
   public static int supported() {
-    return RECOVERY;
+    return STREAMS;
   }
 
   /**

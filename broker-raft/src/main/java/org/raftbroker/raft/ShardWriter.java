@@ -102,8 +102,7 @@ public final class ShardWriter {
 
   /** Writes a no-op entry. */
   public CompletableFuture<Long> writeEmptyEntry() {
-    long noVersion = -1;
-    return submit(Command.replaceClusterMap(noVersion, ByteString.EMPTY));
+    return submit(Command.noOp(ByteString.EMPTY));
   }
 
   /** Returns whether some shard or node of the cluster may still follow an earlier rule. */

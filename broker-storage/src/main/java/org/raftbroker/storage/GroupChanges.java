@@ -43,6 +43,11 @@ public record GroupChanges(
           Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), List.of(),
           Map.of(), List.of(), List.of(), List.of());
 
+  /** Returns whether the changes may delete resent dead letters, or all dead letters of a group. */
+  public boolean mayDeleteBodies() {
+    return !resent.isEmpty() || !endedEpochs.isEmpty() || !endedGroups.isEmpty();
+  }
+
   public record CursorKey(long epoch, Subject subject) {}
 
   public record ReasonKey(long epoch, Subject subject, long id) {}

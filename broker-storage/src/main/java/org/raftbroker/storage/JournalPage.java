@@ -4,7 +4,7 @@ import java.util.List;
 import org.raftbroker.message.Subject;
 
 /**
- * A page of a shard's journal, which lists the IDs of its newest messages in publish order.
+ * A page of a shard's journal, which lists the IDs of its messages in publish order.
  *
  * @param next where the next page begins
  * @param isLast whether this page reaches the last entry that the replica had applied

@@ -8,10 +8,13 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
 
 /**
- * Reads a replica's journal, which lists the recently published IDs in log order. See {@code
- * ShardReader} for the threading and error contract.
+ * Reads a replica's journal, which lists the published IDs in log order. See {@code ShardReader}
+ * for the threading and error contract.
  */
 public interface JournalReader {
+  /** Returns the position from which the journal is complete. Never accesses the disk. */
+  JournalPosition journalStart();
+
   /** Returns the position after the last applied entry. Never accesses the disk. */
   JournalPosition journalEnd();
 

@@ -24,7 +24,13 @@ public enum LegacyFormat {
    */
   OPAQUE_FRAMES(FeatureLevel.RECOVERY),
   /** The store keys all frames by subject, and has no message log. */
-  INLINE_FRAMES(FeatureLevel.RECOVERY);
+  INLINE_FRAMES(FeatureLevel.RECOVERY),
+  /** The backlog has a row for each range, without the subject's name. */
+  BACKLOG_ROW_PER_RANGE(FeatureLevel.STREAMS),
+  /** The expiry index does not record where the message log has the frame. */
+  EXPIRY_WITHOUT_POSITION(FeatureLevel.STREAMS),
+  /** The journal drops its oldest rows at a fixed size, whether or not their messages remain. */
+  FIXED_SIZE_JOURNAL(FeatureLevel.STREAMS);
 
   /**
    * The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid

@@ -103,13 +103,17 @@ public interface ShardView extends MetadataView, GroupView {
    * @param subject the subject, or null if its state was deleted
    * @param frameBytes the frame size, or 0 if the row represents the {@link EvictedRange} that
    *     begins at the ID
+   * @param framePosition where the store keeps the frame, which saves it a lookup
    */
   record ExpiringMessage(
       @Nullable Subject subject,
       long subjectNumber,
       long id,
       long expiresAtMillis,
-      int frameBytes) {
+      int frameBytes,
+      long framePosition) {
+    public static final long UNKNOWN_POSITION = Long.MIN_VALUE;
+
     public boolean isEvictedRange() {
       return frameBytes == 0;
     }

@@ -40,7 +40,7 @@ final class SubjectReport {
     List<String> lines = new ArrayList<>();
     lines.add("subject: " + subject.getSubject());
     lines.add("shard: " + subject.getShard());
-    lines.add("messages: " + subject.getMessages());
+    lines.add("messages: " + (isExact(subject) ? "" : "at most ") + messages(subject));
     lines.add("first id: " + subject.getFirstId());
     lines.add("last id: " + subject.getLastId());
     lines.add("stored: " + amount(subject.getStoredMessages(), subject.getStoredBytes()));
@@ -66,7 +66,7 @@ final class SubjectReport {
     table.row(
         subject.getSubject(),
         subject.getShard(),
-        subject.getMessages(),
+        (isExact(subject) ? "" : "<=") + messages(subject),
         subject.getFirstId(),
         subject.getLastId(),
         subject.getArchivedId(),
@@ -112,13 +112,26 @@ final class SubjectReport {
   }
 
   static String contents(SubjectDescription subject) {
-    return subject.getMessages() == 0
+    return messages(subject) == 0
         ? "it has no messages"
-        : "it has %s, ids %s to %s"
+        : "it has %s%s, ids %s to %s"
             .formatted(
-                Quantity.count(subject.getMessages(), "message"),
+                isExact(subject) ? "" : "at most ",
+                Quantity.count(messages(subject), "message"),
                 subject.getFirstId(),
                 subject.getLastId());
+  }
+
+  /** Returns the number of messages, without those that are known to have expired. */
+  private static long messages(SubjectDescription subject) {
+    return subject.getArchivedId() == 0
+        ? Math.min(subject.getMessages(), subject.getStoredMessages())
+        : subject.getMessages();
+  }
+
+  /** A message that is not on the nodes may have expired, or may be only in the archive. */
+  private static boolean isExact(SubjectDescription subject) {
+    return messages(subject) <= subject.getStoredMessages();
   }
 
   private static String amount(long messages, long bytes) {

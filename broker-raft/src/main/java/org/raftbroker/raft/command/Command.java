@@ -211,6 +211,12 @@ public sealed interface Command {
     return new ClusterCommand(proto.build());
   }
 
+  /** Returns a command that changes nothing at any feature level, and occupies space in the log. */
+  static ClusterCommand noOp(ByteString padding) {
+    long noVersion = -1;
+    return replaceClusterMap(noVersion, padding);
+  }
+
   /**
    * Raises the shard's feature level for all later entries. Returns the level, which never
    * decreases.

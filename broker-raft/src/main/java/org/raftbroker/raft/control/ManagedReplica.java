@@ -131,7 +131,13 @@ public abstract class ManagedReplica
   protected abstract void limitLog(RaftConfig share) throws IOException;
 
   /** Reclaims some of the space that deleted messages occupy in the store. */
-  protected abstract void compactStore();
+  protected abstract void compactStore(long nowMillis);
+
+  /** See {@link RocksShardStore#erasedIndex}. Returns -1 while the store is closed. */
+  public long erasedIndex() {
+    RocksShardStore store = reader.store();
+    return store == null ? -1 : store.erasedIndex();
+  }
 
   /** Returns whether the replica is the leader and accepts entries. */
   public abstract boolean leads();

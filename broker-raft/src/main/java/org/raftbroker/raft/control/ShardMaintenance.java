@@ -22,6 +22,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.retention.ExpiryTask;
+import org.raftbroker.raft.retention.LogRollTask;
 import org.raftbroker.raft.retention.MaxAgeTask;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.DaemonThreads;
@@ -31,9 +32,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs periodic shard maintenance: {@link LeadershipDriver}, {@link ExpiryTask}, {@link
- * MaxAgeTask}, {@link SplitDriver}, log compaction and {@link ReplicaDriver}. Each task type has a
- * dedicated thread, so that a task that is blocked on the disk or the log does not delay the
- * others.
+ * MaxAgeTask}, {@link LogRollTask}, {@link SplitDriver}, log compaction and {@link ReplicaDriver}.
+ * Each task type has a dedicated thread, so that a task that is blocked on the disk or the log does
+ * not delay the others.
  */
 public final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
@@ -77,6 +78,7 @@ public final class ShardMaintenance implements AutoCloseable {
       ReplicatedShard shard,
       LeadershipDriver leadership,
       MaxAgeTask maxAge,
+      LogRollTask logRoll,
       SplitDriver splits,
       ReplicaDriver moves) {}
 
@@ -125,6 +127,7 @@ public final class ShardMaintenance implements AutoCloseable {
                       handOvers,
                       shared.timer()::nanoTime),
                   new MaxAgeTask(shard, shared.timer(), shared.clockMillis()),
+                  new LogRollTask(shard),
                   new SplitDriver(replica, new Splitter(shard, shards), shared.timer()::nanoTime),
                   new ReplicaDriver(
                       shared.selfId(),
@@ -163,7 +166,7 @@ public final class ShardMaintenance implements AutoCloseable {
         parts -> parts.replica.isIntact() && parts.maxAge.step());
     repeat("splits", PERIOD_MILLIS, STEP_TIMEOUT, parts -> parts.splits.step(wanted.get()));
     repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, FILE_TIMEOUT, once(this::limitLog));
-    repeat("compactions", PERIOD_MILLIS, FILE_TIMEOUT, once(parts -> parts.replica.compactStore()));
+    repeat("compactions", PERIOD_MILLIS, FILE_TIMEOUT, once(this::compactStore));
   }
 
   private void repeat(String name, long periodMillis, Duration timeout, Step step) {
@@ -246,8 +249,13 @@ public final class ShardMaintenance implements AutoCloseable {
     parts.replica.limitLog(logBudget.apply(here));
   }
 
+  private void compactStore(Parts parts) {
+    parts.replica.compactStore(shared.clockMillis().getAsLong());
+  }
+
   private boolean remove(Parts parts)
       throws InterruptedException, ExecutionException, TimeoutException {
+    parts.logRoll.rollIfDue(parts.replica.erasedIndex());
     return parts.replica.expiry().removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 

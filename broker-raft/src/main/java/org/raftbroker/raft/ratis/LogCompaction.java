@@ -18,7 +18,8 @@ import org.raftbroker.time.Scheduler;
  * Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the
  * preceding log entries. Deleted messages occupy space in three places: the store's files, the
  * snapshot's hard links to them, and the log. To reclaim that space, this class compacts a store
- * that has shrunk, and then takes a new snapshot.
+ * that has shrunk, and then takes a new snapshot. When the store erases removed messages for their
+ * deadline, it also purges the log segments that contain them.
  *
  * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both
  * block.
@@ -44,6 +45,9 @@ final class LogCompaction {
 
   private static final long PURGE_SECONDS = 2;
 
+  /** How long a lagging follower or backup can delay the purge of removed messages. */
+  private static final long MAX_ERASURE_DELAY_NANOS = TimeUnit.MINUTES.toNanos(10);
+
   private final RatisReplica replica;
   private final Disk disk;
   private final Scheduler timer;
@@ -51,8 +55,12 @@ final class LogCompaction {
   // Accessed only by limitLog().
   private @Nullable ShardStateMachine snapshotted;
   private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
-
   private long checkedNanos;
+  // False until the first check, because a crash may have prevented the snapshot after an erasure.
+  private boolean toleratesPinned;
+  // The first entry to keep after the last erasure, and when no other erasure was last waiting.
+  private long keptIndex = RaftLog.INVALID_LOG_INDEX;
+  private long erasedNanos;
 
   // Accessed only by compactStore().
   private long flushedMapVersion;
@@ -65,13 +73,14 @@ final class LogCompaction {
     this.disk = disk;
     this.timer = replica.host.timer();
     this.checkedNanos = timer.nanoTime();
+    this.erasedNanos = checkedNanos;
   }
 
   /**
    * Compacts part of the store. Does nothing while a snapshot still pins the files that the
    * previous compaction replaced.
    */
-  void compactStore() {
+  void compactStore(long nowMillis) {
     RocksShardStore store = replica.reader().store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
       return;
@@ -80,7 +89,7 @@ final class LogCompaction {
         Math.max(1, Math.min(disk.budget().compactionBytes() / 2, disk.freeBytes() / 4));
     try {
       flushChangedPolicy(store);
-      if (store.compact(disk.isLow(), roomBytes)) {
+      if (store.compact(nowMillis, disk.isLow(), roomBytes)) {
         holdsGarbage = true;
       }
     } catch (StoreException e) {
@@ -125,6 +134,7 @@ final class LogCompaction {
       return;
     }
     try {
+      requestPurgeIfErased(division.getRaftLog());
       if (replica.isIntact()
           && isSnapshotDue(machine, config)
           && !isWaitingForFollower(machine, config)) {
@@ -138,6 +148,21 @@ final class LogCompaction {
     }
   }
 
+  private void requestPurgeIfErased(RaftLog raftLog) throws IOException {
+    long erasedIndex = replica.erasedIndex();
+    long next =
+        erasedIndex < raftLog.getStartIndex() ? 0 : replica.logFiles.afterClosedUpTo(erasedIndex);
+    if (next <= Math.max(0, keptIndex)) {
+      erasedNanos = timer.nanoTime();
+      return;
+    }
+    long needed =
+        Math.min(replica.appliedIndex() - followerLag(), replica.logReaders().firstNeeded());
+    if (needed >= next || timer.nanoTime() - erasedNanos > MAX_ERASURE_DELAY_NANOS) {
+      keptIndex = next;
+    }
+  }
+
   private boolean isSnapshotDue(ShardStateMachine machine, RaftConfig config) throws IOException {
     if (disk.isLow() || timer.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
       checkedNanos = timer.nanoTime();
@@ -145,11 +170,14 @@ final class LogCompaction {
           disk.isLow()
               ? MIN_BYTES_IF_LOW
               : Math.max(MIN_BYTES, replica.reader().extent().diskBytes() / STORE_PER_PINNED);
-      if (machine.pinnedBytes() >= tolerated) {
+      if (machine.pinnedBytes() >= (toleratesPinned ? tolerated : 1)) {
         holdsGarbage = true;
       }
+      toleratesPinned = true;
     }
+    RocksShardStore store = replica.reader().store();
     return holdsGarbage
+        || (droppableIndex < keptIndex && store != null && store.appliedIndex() >= keptIndex)
         || machine.bytesSinceSnapshot.get() >= config.snapshotEveryBytes()
         || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
@@ -187,7 +215,8 @@ final class LogCompaction {
     }
     checkedNanos = timer.nanoTime();
     snapshotted = machine;
-    droppableIndex = firstKept(machine.snapshotIndex(), config);
+    long index = machine.snapshotIndex();
+    droppableIndex = Math.max(firstKept(index, config), Math.min(keptIndex, index));
   }
 
   /**

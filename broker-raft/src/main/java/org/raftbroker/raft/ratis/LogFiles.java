@@ -148,6 +148,18 @@ final class LogFiles {
   }
 
   /**
+   * Returns the index after the last closed segment that has entries up to {@code index}, or 0 if
+   * there is no such segment.
+   */
+  long afterClosedUpTo(long index) throws IOException {
+    return segments().stream()
+        .filter(segment -> segment.first <= index)
+        .mapToLong(segment -> segment.last + 1)
+        .max()
+        .orElse(0);
+  }
+
+  /**
    * Returns the index up to which to purge the log now, or -1 if no segment ends before {@code
    * index}. Freeing blocks competes with log writes, so each step deletes only ten segments or a
    * tenth of them, whichever is more.

@@ -200,8 +200,8 @@ final class RatisReplica extends ManagedReplica {
   }
 
   @Override
-  protected void compactStore() {
-    compaction.compactStore();
+  protected void compactStore(long nowMillis) {
+    compaction.compactStore(nowMillis);
   }
 
   @Override

@@ -1,21 +1,26 @@
 package org.raftbroker.raft.ratis;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.raft.ratis.ThreeReplicas.TIMEOUT;
 
 import com.google.protobuf.ByteString;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,6 +28,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /**
  * Regression test: the disk space of deleted messages was reclaimed only when new messages were
@@ -60,6 +66,75 @@ class LogCompactionTest {
       awaitEmpty();
       assertThat(cluster.node("n3").body(KEPT, 1)).isEqualTo("stays");
     }
+  }
+
+  /** Regression test: the bodies stayed in the store's files, the snapshot and the open segment. */
+  @Test
+  void deletedBodiesLeaveAllFilesOfAnIdleShard() throws IOException {
+    StoreConfig soon = new StoreConfig(4 * MIB, 8 * MIB, Duration.ofSeconds(4));
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT, soon, null)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      String secret = noise(40);
+      String kept = noise(50_000);
+      node.publish(KEPT, kept);
+      node.publish(ORDERS, secret);
+      node.publish(ORDERS, noise(2_000) + secret);
+      for (ThreeReplicas.Node each : cluster.running()) {
+        each.shard(0).reads().readBarrier().join();
+        Objects.requireNonNull(each.ratis.replicas.get(0).stateMachine()).snapshot();
+      }
+      assertThat(filesWith(secret))
+          .map(file -> file.getFileName().toString())
+          .anyMatch(name -> name.startsWith("log_"))
+          .anyMatch(name -> name.endsWith(".sst"));
+
+      node.shard(0).delete(ORDERS).join();
+
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptionsMatching(
+              e -> e instanceof IOException || e instanceof UncheckedIOException)
+          .untilAsserted(() -> assertThat(filesWith(secret)).isEmpty());
+      cluster.running().forEach(each -> assertThat(each.body(KEPT, 1)).isEqualTo(kept));
+    }
+  }
+
+  private String noise(int length) {
+    return random
+        .ints(length, '!', '~')
+        .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)
+        .toString();
+  }
+
+  private List<Path> filesWith(String text) throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (Stream<Path> all = Files.walk(directory)) {
+      for (Path file :
+          all.filter(Files::isRegularFile).filter(file -> !file.endsWith("ballast")).toList()) {
+        byte[] bytes = Files.readAllBytes(file);
+        boolean isLog = file.getFileName().toString().startsWith("log_");
+        if ((isLog ? unmasked(bytes) : new String(bytes, ISO_8859_1)).contains(text)) {
+          found.add(file);
+        }
+      }
+    }
+    return found;
+  }
+
+  /** Returns the content of a log segment's entries. */
+  private static String unmasked(byte[] segment) throws IOException {
+    StringBuilder content = new StringBuilder();
+    InputStream in = new ByteArrayInputStream(segment, "RaftLog1".length(), segment.length);
+    for (LogEntryProto entry = LogEntryProto.parseDelimitedFrom(in);
+        entry != null && entry.getTerm() > 0;
+        entry = LogEntryProto.parseDelimitedFrom(in)) {
+      if (entry.hasStateMachineLogEntry()) {
+        byte[] data = entry.getStateMachineLogEntry().getLogData().toByteArray();
+        content.append(ISO_8859_1.decode(EntryMask.show(data)));
+      }
+      in.skipNBytes(Integer.BYTES); // the checksum
+    }
+    return content.toString();
   }
 
   /** Regression test: 2,000 entries were retained regardless of their size. */

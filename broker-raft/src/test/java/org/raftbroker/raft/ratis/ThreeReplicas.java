@@ -73,6 +73,7 @@ final class ThreeReplicas implements AutoCloseable {
   private final Path root;
   private final int shards;
   private final RaftConfig raft;
+  private final StoreConfig store;
   private final @Nullable SharedArchive archive;
   private final Map<String, String> addressById = new TreeMap<>();
   private final Map<String, Node> nodeById = new ConcurrentSkipListMap<>();
@@ -88,6 +89,13 @@ final class ThreeReplicas implements AutoCloseable {
 
   ThreeReplicas(Path root, int shards, RaftConfig raft, @Nullable SharedArchive archive)
       throws IOException {
+    this(root, shards, raft, StoreConfig.DEFAULT, archive);
+  }
+
+  ThreeReplicas(
+      Path root, int shards, RaftConfig raft, StoreConfig store, @Nullable SharedArchive archive)
+      throws IOException {
+    this.store = store;
     this.archive = archive;
     this.root = root;
     this.shards = shards;
@@ -241,7 +249,7 @@ final class ThreeReplicas implements AutoCloseable {
 
   final class Node implements ApplyListener, CommitObserver {
     final String id;
-    final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, shards);
+    final RocksStores stores = new RocksStores(store, shards);
     final RatisNode ratis;
     final AddressBook addresses;
     final ConcurrentLinkedQueue<Long> appliedIds = new ConcurrentLinkedQueue<>();

@@ -11,9 +11,13 @@ import java.util.TreeSet;
 public final class StoreRows {
   private static final HexFormat HEX = HexFormat.of();
 
+  /** The kinds of rows that differ between replicas. */
+  private static final Set<Byte> LOCAL =
+      Set.of(Rows.COLLECTOR, Rows.DEAD_FRAME, Rows.DEFERRED, Rows.CLEANED_HORIZON);
+
   private StoreRows() {}
 
-  /** Returns a line for each row: its kind, the rest of its key, and its value. */
+  /** Returns a line for each replicated row: its kind, the rest of its key, and its value. */
   public static List<String> of(RocksShardStore store) {
     List<String> lines = new ArrayList<>();
     Database db = store.db;
@@ -28,8 +32,9 @@ public final class StoreRows {
           row -> {
             byte[] key = row.key();
             String rest = HEX.formatHex(key, 1, key.length);
-            return lines.add(
-                ((char) key[0] + " " + rest + " = " + HEX.formatHex(row.value())).strip());
+            return LOCAL.contains(key[0])
+                || lines.add(
+                    ((char) key[0] + " " + rest + " = " + HEX.formatHex(row.value())).strip());
           });
     }
     return lines;
@@ -40,11 +45,11 @@ public final class StoreRows {
     return of(store).stream().anyMatch(row -> row.charAt(0) == Rows.FRAME);
   }
 
-  /** Returns all kinds of rows that {@link Rows} declares. */
+  /** Returns all kinds of replicated rows that {@link Rows} declares. */
   public static Set<Character> kinds() throws IllegalAccessException {
     Set<Character> kinds = new TreeSet<>();
     for (Field field : Rows.class.getDeclaredFields()) {
-      if (field.getType() == byte.class) {
+      if (field.getType() == byte.class && !LOCAL.contains(field.getByte(null))) {
         kinds.add((char) field.getByte(null));
       }
     }

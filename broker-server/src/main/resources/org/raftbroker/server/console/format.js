@@ -7,6 +7,12 @@ export function count(value) {
   return whole.format(Number(value));
 }
 
+/** Formats a subject's message count. A message that is not on the nodes may have expired, or may be only in the archive. */
+export function messageCount({messages, storedMessages, archivedId}) {
+  const stored = Math.min(Number(messages), Number(storedMessages));
+  return archivedId === "0" || stored === Number(messages) ? count(stored) : `at most ${count(messages)}`;
+}
+
 /** Formats a number compactly: 12, 1.2k, 3.45M. */
 export function brief(value) {
   const size = Math.abs(value);

@@ -2,7 +2,7 @@
 
 import {get, post} from "./api.js";
 import {card, el, LiveTable, setFacts, setText, show} from "./dom.js";
-import {bytes, count, duration, moment, parseSeconds, plural, toBase64} from "./format.js";
+import {bytes, count, duration, messageCount, moment, parseSeconds, plural, toBase64} from "./format.js";
 import {addressOfGroup} from "./groups.js";
 import {messageRow, Watch} from "./watch.js";
 
@@ -79,7 +79,7 @@ export class Subject {
       policy?.removeSettled ? "until settled" : null,
     ].filter((limit) => limit);
     setFacts(this.facts, [
-      ["Messages", count(subject.messages)],
+      ["Messages", messageCount(subject)],
       ["First id", subject.messages === "0" ? "–" : count(subject.firstId)],
       ["Last id", count(subject.lastId)],
       ["Size on nodes", bytes(subject.storedBytes)],

@@ -1,7 +1,7 @@
 // The tree of subjects, one level and one page at a time.
 
 import {el, LiveTable, show} from "./dom.js";
-import {bytes, count, moment} from "./format.js";
+import {bytes, count, messageCount, moment} from "./format.js";
 import {PagedTable} from "./paging.js";
 
 const TYPING_MILLIS = 200;
@@ -38,7 +38,7 @@ export class Subjects {
     this.path = el("nav", {class: "path", "aria-label": "Subject hierarchy"});
     this.subjects = new PagedTable("subjects", {}, rowsOf, new LiveTable("Subjects", [
       {name: "Subject", cell: nameOf},
-      column("Messages", (row) => count(row.messages)),
+      column("Messages", messageCount),
       column("First id", (row) => (row.messages === "0" ? "–" : count(row.firstId))),
       column("Last id", (row) => count(row.lastId)),
       column("Size on nodes", (row) => bytes(row.storedBytes)),

@@ -120,7 +120,8 @@ class NodeConfigTest {
     assertThat(config.self().grpc()).isEqualTo(new Address("::1", 1));
     assertThat(config.listen().http()).isEqualTo(new Address("::", 3));
     assertThat(config.groupCommit().maxPendingBytes()).isEqualTo(64 << 20);
-    assertThat(config.store()).isEqualTo(new StoreConfig(1 << 30, 64 << 20));
+    assertThat(config.store())
+        .isEqualTo(new StoreConfig(1 << 30, 64 << 20, StoreConfig.DEFAULT.deletionDeadline()));
     assertThat(config.archive())
         .isEqualTo(
             new ArchiveConfig(

@@ -217,6 +217,15 @@ final class Database implements AutoCloseable {
     iterate(messages, from, end, readAheadBytes, iterator -> wanted.test(row(iterator)));
   }
 
+  interface RowVisitor {
+    boolean test(Row row) throws RocksDBException;
+  }
+
+  /** Like {@link #scan}, for a visitor that writes to a batch or a file. */
+  void visit(ColumnFamilyHandle family, byte[] from, byte[] end, RowVisitor wanted) {
+    iterate(family, from, end, 0, iterator -> wanted.test(row(iterator)));
+  }
+
   private interface Visitor {
     boolean test(RocksIterator iterator) throws RocksDBException;
   }
@@ -326,6 +335,16 @@ final class Database implements AutoCloseable {
     }
   }
 
+  /** Like {@link #write}, for a caller that does not keep the database open. */
+  void update(WriteBatch batch) {
+    whileOpen(
+        "write",
+        () -> {
+          write(batch);
+          return true;
+        });
+  }
+
   /**
    * Returns how long a rejected batch must wait while RocksDB throttles writes because compaction
    * is behind. Both the rejected attempt and the next attempt count against the write rate limit.
@@ -396,15 +415,20 @@ final class Database implements AutoCloseable {
         .sum();
   }
 
+  /** Writes a tombstone for each frame to delete, in ascending key order. */
+  interface Tombstones {
+    void writeTo(SstFileWriter file) throws RocksDBException;
+  }
+
   /**
-   * Deletes frames whose message rows have been deleted, and merges the files of the range. The
-   * tombstones bypass the write buffer, whose next file would otherwise overlap all files since
+   * Deletes frames whose message rows have been durably deleted, and merges the files of the range.
+   * The tombstones bypass the write buffer, whose next file would otherwise overlap all files since
    * these frames.
    *
    * @param from the start of the range; neither it nor {@code end} may be a frame's key
    * @return the size of the new files
    */
-  long deleteFrames(byte[] from, byte[] end, Predicate<byte[]> isGarbage) {
+  long deleteFrames(byte[] from, byte[] end, Tombstones tombstones) {
     String file = newTombstonesFile();
     compact(frames(), from, end); // moves new files down, so that the tombstones bypass level 0
     whileOpen(
@@ -416,22 +440,9 @@ final class Database implements AutoCloseable {
               IngestExternalFileOptions ingestion = new IngestExternalFileOptions()) {
             writer.open(file);
             writer.delete(from); // so that the tombstones overlap every file of the range
-
-            iterate(
-                frames(),
-                from,
-                end,
-                0,
-                iterator -> {
-                  byte[] key = iterator.key();
-                  if (isGarbage.test(key)) {
-                    writer.delete(key);
-                  }
-                  return true;
-                });
+            tombstones.writeTo(writer);
             writer.delete(end);
             writer.finish();
-            flush(); // otherwise, a crash could restore the message rows without their frames
             db.ingestExternalFile(frames(), List.of(file), ingestion.setMoveFiles(true));
             return true;
           }

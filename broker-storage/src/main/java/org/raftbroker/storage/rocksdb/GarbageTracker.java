@@ -2,18 +2,16 @@ package org.raftbroker.storage.rocksdb;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardView;
-import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * Tracks deleted data that still occupies disk space. RocksDB reclaims it during compaction, which
+ * Tracks deleted rows that still occupy disk space. RocksDB reclaims them during compaction, which
  * only new writes trigger. That is sufficient while writes keep pace with deletions, but a
  * shrinking store needs manual compaction. Only the {@link LogCleaner} reclaims frames in the
  * message log.
@@ -23,20 +21,14 @@ import org.rocksdb.WriteBatch;
  */
 final class GarbageTracker {
   /** The minimum amount of garbage that justifies a compaction. */
-  private static final long MIN_BYTES = 4L << 20;
+  static final long MIN_BYTES = 4L << 20;
 
-  private static final long MIN_BYTES_IF_URGENT = 128L << 10;
+  static final long MIN_BYTES_IF_URGENT = 128L << 10;
 
   /** A compaction rewrites at most this many bytes for each byte that it frees. */
   private static final long MAX_REWRITTEN = 16;
 
-  private static final long MAX_REWRITTEN_IF_URGENT = 256;
-
-  /** Applies to the message log of a store that is not shrinking. */
-  private static final long MAX_REWRITTEN_IF_STEADY = 2;
-
-  /** The message log is cleaned whenever this fraction of the store has been deleted. */
-  private static final long CLEANING_FRACTION = 32;
+  static final long MAX_REWRITTEN_IF_URGENT = 256;
 
   /**
    * The number of consecutive checks in which the store must be below its peak size before it is
@@ -44,7 +36,7 @@ final class GarbageTracker {
    */
   static final int CHECKS = 5;
 
-  /** The approximate size of an idempotency key or an expiry index row. */
+  /** The approximate size of an idempotency key, an expiry index row or a frame pointer. */
   private static final long ROW_BYTES = 64;
 
   /** The approximate size of a subject's rows and one cursor. */
@@ -54,7 +46,6 @@ final class GarbageTracker {
 
   // Confined to the thread that compacts.
   private final Deque<Range> work = new ArrayDeque<>();
-  private final LogCleaner cleaner;
   private boolean isPaused;
 
   // The following fields are guarded by "this". The first five are also persisted in the store.
@@ -66,13 +57,11 @@ final class GarbageTracker {
   private long shrunkBytes; // how far the content is below its peak since the last compaction
   private long newBytes; // bytes deleted since a compaction was last considered
   private long lastingBytes; // the lowest shrunkBytes since the checks began
-  private long uncleanedBytes; // bytes deleted since the last steady pass of the cleaner
   private int checks;
   private boolean wasUrgent;
 
   GarbageTracker(Database db) {
     this.db = db;
-    this.cleaner = new LogCleaner(db);
     byte[] row = db.get(Rows.numbers(Rows.GARBAGE));
     if (row != null) {
       ByteBuffer in = ByteBuffer.wrap(row);
@@ -82,7 +71,6 @@ final class GarbageTracker {
       lastNumber = in.getLong();
       shrunkBytes = in.getLong();
       newBytes = messageBytes + rowBytes;
-      cleaner.request(MAX_REWRITTEN); // a restart may have interrupted a pass
     }
   }
 
@@ -90,7 +78,8 @@ final class GarbageTracker {
    * Accounts for an entry's deletions. {@code deadLetterBytes} is the size of the deleted dead
    * letters.
    */
-  synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
+  synchronized void write(
+      WriteBatch batch, Changes changes, long deadLetterBytes, MessageRemover.Removal removal)
       throws RocksDBException {
     long before = messageBytes + rowBytes;
     for (Changes.RemovedRange run : changes.kept().removed()) {
@@ -102,9 +91,13 @@ final class GarbageTracker {
     for (ShardView.ExpiringMessage message : changes.expiredMessages()) {
       count(message.subjectNumber(), message.frameBytes());
     }
+    messageBytes =
+        Math.max(
+            0, messageBytes - removal.bytesElsewhere() + ROW_BYTES * removal.deletedPointers());
     rowBytes +=
         deadLetterBytes
             + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredKeys().size())
+            + ROW_BYTES * removal.deletedPointers() // their rows in the list of dead frames
             + SUBJECT_BYTES * changes.kept().forgotten().size();
     long deleted = messageBytes + rowBytes - before;
     if (deleted == 0 && shrunkBytes == 0) {
@@ -114,10 +107,23 @@ final class GarbageTracker {
     shrunkBytes = Math.max(0, shrunkBytes + deleted - added);
     lastingBytes = Math.min(lastingBytes, shrunkBytes);
     newBytes += deleted;
-    uncleanedBytes += deleted;
     if (deleted > 0 || shrunkBytes == 0) {
       put(batch);
     }
+  }
+
+  /** Accounts for message rows that were deleted after their entry. */
+  synchronized void onMessagesDeleted(long subjectNumber, long bytes) {
+    count(subjectNumber, bytes);
+    shrunkBytes += bytes;
+    newBytes += bytes;
+  }
+
+  /** Accounts for other rows that no entry has deleted. */
+  synchronized void onRowsDeleted(long bytes) {
+    rowBytes += bytes;
+    shrunkBytes += bytes;
+    newBytes += bytes;
   }
 
   private void count(long subjectNumber, long bytes) {
@@ -138,23 +144,8 @@ final class GarbageTracker {
             .array());
   }
 
-  /** Implements {@link RocksShardStore#compact}, for one of {@code shares} stores on a disk. */
-  boolean compact(boolean urgent, long roomBytes, int shares) {
-    long toleratedBytes = Math.min(roomBytes, 2 * LogCleaner.SEGMENT_BYTES) / shares;
-    if (takeUncleaned(Math.max(toleratedBytes, db.bytes() / CLEANING_FRACTION))) {
-      cleaner.request(MAX_REWRITTEN_IF_STEADY);
-    }
-    boolean hasCompacted = compactRows(urgent, roomBytes / 2 + 1);
-    return cleaner.clean(roomBytes / 2 + 1) || hasCompacted;
-  }
-
-  private synchronized boolean takeUncleaned(long minBytes) {
-    boolean isDue = uncleanedBytes >= minBytes;
-    uncleanedBytes = isDue ? 0 : uncleanedBytes;
-    return isDue;
-  }
-
-  private boolean compactRows(boolean urgent, long roomBytes) {
+  /** Compacts rows if that is due; see {@link RocksShardStore#compact}. */
+  boolean compact(boolean urgent, long roomBytes) {
     if (work.isEmpty() && !plan(urgent)) {
       pauseCompactions(false);
       return false;
@@ -162,8 +153,8 @@ final class GarbageTracker {
     pauseCompactions(urgent);
     for (long left = roomBytes; left > 0 && !work.isEmpty(); ) {
       Range range = work.element();
-      left -= range.compactNext(db, roomBytes / 2);
-      if (range.isDone()) {
+      left -= range.keys.compactNext(roomBytes / 2);
+      if (range.keys.isDone()) {
         forget(work.remove());
       }
     }
@@ -190,7 +181,6 @@ final class GarbageTracker {
     long worthBytes;
     synchronized (this) {
       if (urgent && !wasUrgent) {
-        cleaner.request(MAX_REWRITTEN_IF_URGENT);
         newBytes =
             messageBytes + rowBytes; // previously skipped garbage may now be worth compacting
       }
@@ -204,19 +194,20 @@ final class GarbageTracker {
       ranges =
           List.of(
               new Range(
-                  db.messages,
-                  Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
-                  Rows.after(Rows.MESSAGE, lastNumber),
+                  new CompactionRange(
+                      db,
+                      db.messages,
+                      Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
+                      Rows.after(Rows.MESSAGE, lastNumber)),
                   messageBytes),
-              new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes));
+              new Range(CompactionRange.all(db, db.rows), rowBytes));
     }
     pauseCompactions(urgent);
     db.flush();
     long maxRewritten = urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN;
-    cleaner.request(maxRewritten);
     for (Range range : ranges) {
       long gain = Math.min(range.garbageBytes, worthBytes);
-      long cost = db.bytes(range.family, range.from, range.end);
+      long cost = range.keys.bytes();
       if (gain > 0 && gain >= cost / maxRewritten) {
         work.add(range);
       }
@@ -235,7 +226,7 @@ final class GarbageTracker {
 
   private void forget(Range compacted) {
     synchronized (this) {
-      if (compacted.family.equals(db.messages)) {
+      if (compacted.keys.family.equals(db.messages)) {
         messageBytes -= compacted.garbageBytes;
       } else {
         rowBytes -= compacted.garbageBytes;
@@ -258,30 +249,5 @@ final class GarbageTracker {
         });
   }
 
-  /** A key range that contains garbage, and is compacted in ascending key order. */
-  private static final class Range {
-    final ColumnFamilyHandle family;
-    final byte[] end;
-    final long garbageBytes;
-    byte[] from;
-
-    Range(ColumnFamilyHandle family, byte[] from, byte[] end, long garbageBytes) {
-      this.family = family;
-      this.from = from;
-      this.end = end;
-      this.garbageBytes = garbageBytes;
-    }
-
-    /** Compacts about {@code bytes} of SST files, and returns the size of the output. */
-    long compactNext(Database db, long bytes) {
-      byte[] to = db.keyAfter(family, from, end, bytes);
-      long written = db.compact(family, from, to);
-      from = to;
-      return written;
-    }
-
-    boolean isDone() {
-      return Arrays.equals(from, end);
-    }
-  }
+  private record Range(CompactionRange keys, long garbageBytes) {}
 }

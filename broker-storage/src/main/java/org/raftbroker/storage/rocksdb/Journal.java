@@ -2,39 +2,36 @@ package org.raftbroker.storage.rocksdb;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.protobuf.CodedInputStream;
-import com.google.protobuf.CodedOutputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.JournalReader;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.ShardPhase;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The IDs of a shard's newest messages in publish order, one row per log entry. It finds new
+ * The IDs of a shard's messages in publish order, one {@link JournalRow} per log entry. It finds
  * messages without scanning every subject, or the bodies in the {@link MessageLog}.
  *
- * <p>The journal has two halves; when the newer half is full, the older half is dropped. Replicas
- * may differ in how much history they retain. Only the apply thread writes; any thread may read.
+ * <p>When the newer part of the journal is full, it joins the older part, which the {@link
+ * JournalCleaner} shrinks to the messages that are still in the store. Below feature level 5, the
+ * older part is dropped instead. Replicas may differ in how much history they retain. Only the
+ * apply thread adds rows; any thread may read.
  */
 final class Journal {
   /**
-   * The default journal size. It holds five million messages on distinct subjects, or more if
-   * messages share subjects.
+   * Twice the default size of the newer part. It holds five million messages on distinct subjects,
+   * or more if messages share subjects.
    */
   static final long DEFAULT_BYTES = 256L << 20;
 
@@ -46,12 +43,18 @@ final class Journal {
   private final Database db;
   private final LongSupplier maxBytes;
 
-  // The position from which the journal is complete.
+  // The journal is complete from the later of these positions. The apply thread moves the first,
+  // and the cleaner moves the second. Each has its own row, so that no write undoes the other's.
   private volatile JournalPosition horizon;
+  private volatile JournalPosition cleanedHorizon;
 
-  // Where the newer half begins, and its size. Confined to the apply thread.
+  // The following fields are guarded by "this". Where the newer part begins, and its size:
   private JournalPosition middle;
   private long newerBytes;
+  // The messages that the last pass kept or that were added since, and those removed since:
+  private long listedMessages;
+  private long removedMessages;
+  private long addedBytes;
 
   /**
    * @param end the position after the store's last message, where a new journal starts
@@ -60,14 +63,27 @@ final class Journal {
     this.db = db;
     this.maxBytes = maxBytes;
     byte[] row = db.get(Rows.numbers(Rows.HORIZON));
-    ByteBuffer in = row == null ? null : ByteBuffer.wrap(row);
-    this.horizon = in == null ? end : new JournalPosition(in.getLong(), in.getLong(), 0);
-    this.middle = in == null ? end : new JournalPosition(in.getLong(), in.getLong(), 0);
-    this.newerBytes = in == null ? 0 : in.getLong();
+    ByteBuffer in = ByteBuffer.wrap(row == null ? new byte[0] : row);
+    this.horizon = in.hasRemaining() ? position(in) : end;
+    this.middle = in.hasRemaining() ? position(in) : end;
+    this.newerBytes = in.hasRemaining() ? in.getLong() : 0;
+    this.listedMessages = in.hasRemaining() ? in.getLong() : 0;
+    this.removedMessages = in.hasRemaining() ? in.getLong() : 0;
+    byte[] cleaned = db.get(Rows.numbers(Rows.CLEANED_HORIZON));
+    this.cleanedHorizon = cleaned == null ? horizon : position(ByteBuffer.wrap(cleaned));
   }
 
-  void write(WriteBatch batch, Changes changes) throws RocksDBException {
+  private static JournalPosition position(ByteBuffer in) {
+    return new JournalPosition(in.getLong(), in.getLong(), 0);
+  }
+
+  private static ByteBuffer put(ByteBuffer out, JournalPosition position) {
+    return out.putLong(position.timeMillis()).putLong(position.logIndex());
+  }
+
+  synchronized void write(WriteBatch batch, Changes changes) throws RocksDBException {
     JournalPosition here = new JournalPosition(changes.timeMillis(), changes.logIndex(), 0);
+    boolean isCleaned = !LegacyFormat.FIXED_SIZE_JOURNAL.appliesAt(changes.level());
     boolean adopts =
         !changes.subjects().isEmpty()
             && changes.archive().incarnation().number() != 0
@@ -77,27 +93,76 @@ final class Journal {
       // log.
       middle = here;
       horizon = here;
-    } else if (changes.messages().isEmpty()) {
-      return;
     }
+    boolean adds = adopts || !changes.messages().isEmpty();
+    if (adds) {
+      add(batch, here, changes.messages(), isCleaned);
+    }
+    long removed = isCleaned ? removedMessages(changes) : 0;
+    removedMessages += removed;
+    if (adds || removed > 0) {
+      ByteBuffer out = put(put(ByteBuffer.allocate(isCleaned ? 56 : 40), horizon), middle);
+      out.putLong(newerBytes);
+      batch.put(
+          Rows.numbers(Rows.HORIZON),
+          (isCleaned ? out.putLong(listedMessages).putLong(removedMessages) : out).array());
+    }
+  }
+
+  private void add(
+      WriteBatch batch, JournalPosition here, List<StoredMessage> messages, boolean isCleaned)
+      throws RocksDBException {
     if (newerBytes >= maxBytes.getAsLong() / 2) {
-      horizon = middle; // must be set before the rows are deleted
-      batch.deleteRange(Rows.numbers(Rows.JOURNAL), key(middle));
+      if (!isCleaned) {
+        horizon = middle; // must be set before the rows are deleted
+        batch.deleteRange(Rows.numbers(Rows.JOURNAL), JournalRow.key(middle));
+      }
       middle = here;
       newerBytes = 0;
     }
-    byte[] row = encode(changes.messages());
-    batch.put(key(here), row);
+    byte[] row = JournalRow.encode(JournalRow.ranges(here, messages));
+    batch.put(JournalRow.key(here), row);
     newerBytes += KEY_BYTES + row.length;
-    batch.put(
-        Rows.numbers(Rows.HORIZON),
-        ByteBuffer.allocate(40)
-            .putLong(horizon.timeMillis())
-            .putLong(horizon.logIndex())
-            .putLong(middle.timeMillis())
-            .putLong(middle.logIndex())
-            .putLong(newerBytes)
-            .array());
+    addedBytes += KEY_BYTES + row.length;
+    listedMessages += isCleaned ? messages.size() : 0;
+  }
+
+  private static long removedMessages(Changes changes) {
+    return changes.expiredMessages().size()
+        + changes.kept().removed().stream().mapToLong(Changes.RemovedRange::messages).sum();
+  }
+
+  /** Returns the size of the rows that were added since the store was opened. */
+  synchronized long addedBytes() {
+    return addedBytes;
+  }
+
+  /**
+   * If half of the listed messages have been removed, restarts the counts and returns the end of
+   * the older part. Otherwise, returns null.
+   */
+  synchronized @Nullable JournalPosition startPassIfDue() {
+    if (removedMessages == 0 || 2 * removedMessages < listedMessages) {
+      return null;
+    }
+    listedMessages = 0;
+    removedMessages = 0;
+    return middle;
+  }
+
+  synchronized void onKept(long messages) {
+    listedMessages += messages;
+  }
+
+  /** Implements {@link JournalReader#journalStart}. */
+  JournalPosition start() {
+    return horizon.atLeast(cleanedHorizon);
+  }
+
+  /** Advances the start, before the cleaner's batch deletes the earlier rows. */
+  void startAt(WriteBatch batch, JournalPosition start) throws RocksDBException {
+    cleanedHorizon = start;
+    batch.put(Rows.numbers(Rows.CLEANED_HORIZON), put(ByteBuffer.allocate(16), start).array());
   }
 
   /** Implements {@link JournalReader#journal}, up to {@code end}. */
@@ -109,46 +174,14 @@ final class Journal {
       int maxRanges) {
     Scan scan = new Scan(from, pattern, hashes, maxRanges);
     if (from.compareTo(end) < 0) {
-      db.scan(db.rows, key(from), key(end), scan::add);
+      db.scan(db.rows, JournalRow.key(from), JournalRow.key(end), scan::add);
     }
     JournalPosition next = (scan.unread == null ? end : scan.unread).atLeast(from);
     // Check the horizon after the scan, because the scanned rows may have been dropped
     // concurrently.
-    return from.compareTo(horizon) < 0
+    return from.compareTo(start()) < 0
         ? null
         : new JournalPage(scan.ranges, next, next.compareTo(end) >= 0);
-  }
-
-  private static byte[] key(JournalPosition position) {
-    return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
-  }
-
-  /** Encodes the subject, first ID, message count and total size of each ID range. */
-  private static byte[] encode(List<StoredMessage> messages) {
-    ByteArrayOutputStream row = new ByteArrayOutputStream();
-    CodedOutputStream out = CodedOutputStream.newInstance(row, 512);
-    try {
-      int end;
-      for (int from = 0; from < messages.size(); from = end) {
-        StoredMessage first = messages.get(from);
-        int bytes = 0;
-        for (end = from;
-            end < messages.size()
-                && messages.get(end).id() == first.id() + end - from
-                && messages.get(end).subject().equals(first.subject());
-            end++) {
-          bytes += messages.get(end).frame().length;
-        }
-        out.writeStringNoTag(first.subject().name());
-        out.writeInt64NoTag(first.id());
-        out.writeInt32NoTag(end - from);
-        out.writeInt32NoTag(bytes);
-      }
-      out.flush();
-    } catch (IOException e) {
-      throw new IllegalStateException("unexpected I/O error on an in-memory stream", e);
-    }
-    return row.toByteArray();
   }
 
   /** Collects the ID ranges of one page. */
@@ -173,52 +206,28 @@ final class Journal {
 
     /** Adds the matching ranges of a row, and returns whether to continue. */
     boolean add(Database.Row row) {
-      JournalPosition entry =
-          new JournalPosition(Rows.number(row.key(), 0), Rows.number(row.key(), 1), 0);
-      try {
-        unread = scannedBytes < MAX_READ_BYTES ? decode(entry, row.value()) : entry;
-      } catch (IOException e) {
-        throw new IllegalStateException("cannot decode a journal row", e);
-      }
+      JournalRow entry = new JournalRow(row);
+      unread = scannedBytes < MAX_READ_BYTES ? add(entry) : entry.position();
       scannedBytes += KEY_BYTES + row.value().length;
       return unread == null;
     }
 
     /** Returns the position at which the page became full, or null if the whole row was read. */
-    private @Nullable JournalPosition decode(JournalPosition entry, byte[] row) throws IOException {
-      int passed = entry.compareTo(from) < 0 ? from.offset() : 0;
-      CodedInputStream in = CodedInputStream.newInstance(row);
-      int offset = 0;
-      while (!in.isAtEnd() && ranges.size() < maxRanges) {
-        int nameBytes = in.readRawVarint32();
-        int nameAt = in.getTotalBytesRead();
-        in.skipRawBytes(nameBytes);
-        long fromId = in.readInt64();
-        int count = in.readInt32();
-        int bytes = in.readInt32();
-        int skipped = Math.max(0, passed - offset);
-        Subject subject = skipped < count ? match(row, nameAt, nameBytes) : null;
-        if (subject != null) {
-          JournalPosition position = entry.plus((long) offset + skipped);
-          ranges.add(
-              new JournalPage.Range(
-                  subject, fromId + skipped, fromId + count - 1, bytes, position));
+    private @Nullable JournalPosition add(JournalRow entry) {
+      int passed = entry.position().compareTo(from) < 0 ? from.offset() : 0;
+      while (entry.next()) {
+        if (ranges.size() >= maxRanges) {
+          return entry.position();
         }
-        offset += count;
+        // Compare the prefix first, because most subjects belong to other readers.
+        if (entry.endsAfter(passed) && entry.startsWith(prefix)) {
+          JournalPage.Range range = entry.rangeAfter(passed);
+          if (pattern.matches(range.subject()) && hashes.contains(range.subject())) {
+            ranges.add(range);
+          }
+        }
       }
-      return in.isAtEnd() ? null : entry.plus(offset);
-    }
-
-    /**
-     * Compares the prefix before it decodes the name, because most subjects belong to other
-     * readers.
-     */
-    private @Nullable Subject match(byte[] row, int at, int length) {
-      if (!Arrays.equals(row, at, at + Math.min(length, prefix.length), prefix, 0, prefix.length)) {
-        return null;
-      }
-      Subject subject = Subject.accepted(new String(row, at, length, UTF_8));
-      return pattern.matches(subject) && hashes.contains(subject) ? subject : null;
+      return null;
     }
   }
 }

@@ -3,224 +3,179 @@ package org.raftbroker.storage.rocksdb;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.NavigableSet;
-import java.util.Objects;
-import java.util.Random;
-import java.util.TreeSet;
-import org.rocksdb.SstFileMetaData;
+import java.util.NavigableMap;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.function.LongSupplier;
 
 /**
- * Reclaims the frames of removed messages from the {@link MessageLog}. A pass samples each segment
- * of the log, and rewrites those with enough garbage (Rosenblum and Ousterhout, 1992). Frames keep
- * their positions, so the message rows do not change, and a crash needs no recovery.
+ * Reclaims {@link DeadFrames} from the {@link MessageLog}, by rewriting the files with the highest
+ * share of garbage first (the greedy policy of Rosenblum and Ousterhout, 1992). Frames keep their
+ * positions, so the message rows do not change, and a crash needs no recovery.
  *
  * <p>Confined to the thread that compacts.
  */
 final class LogCleaner {
-  static final long SEGMENT_BYTES = 32L << 20;
-
   /** Limits the duration of one call, because a node's stores share the thread. */
-  private static final int SEGMENTS_PER_CALL = 32;
+  private static final int FILES_PER_CALL = 64;
 
-  /** A segment with this many files is merged, because every flush adds a file, however small. */
-  private static final int MAX_FILES = 16;
+  /** This many small files are merged, because every flush adds a file, however small. */
+  private static final int MIN_MERGED_FILES = 16;
 
-  private static final int MIN_SAMPLES = 16;
+  private static final long MAX_MERGED_BYTES = 32L << 20;
 
-  /** A pass above this cost takes many samples, so cheaper passes interrupt it. */
-  private static final long MAX_QUICK_COST = 16;
+  private static final int UNKNOWN = -1;
 
   private final Database db;
-  private final Random random = new Random(0);
+  private final DeadFrames dead;
+  private final LongSupplier appliedIndex;
 
-  // The costs of the requested passes, and of the current pass or 0.
-  private final NavigableSet<Long> requested = new TreeSet<>();
-  private long maxCost;
-  // The positions that the current pass has yet to visit.
-  private long from;
-  private long end;
+  // The log's files by their exclusive end, and the file count at which they were listed.
+  private final NavigableMap<Long, Segment> files = new TreeMap<>();
+  private int listedFiles = UNKNOWN;
   // The lowest file count since a search last found nothing to merge.
   private int mergedFiles;
+  // Whether a limit made the last call leave profitable files.
+  private boolean isUnfinished;
 
-  /** Consecutive files. */
-  private record Segment(List<SstFileMetaData> files) {
-    long from() {
-      return position(files.get(0).smallestKey());
-    }
-
-    long end() {
-      return endOf(files.get(files.size() - 1));
-    }
-
-    /** Omits the leading files that outweigh the rest, so that merges rarely repeat a file. */
-    Segment tail() {
-      long rest = files.stream().skip(1).mapToLong(SstFileMetaData::size).sum();
-      return rest > 0 && files.get(0).size() > rest
-          ? new Segment(files.subList(1, files.size())).tail()
-          : this;
+  /** A range of positions that consists of whole files, and the size of these files. */
+  record Segment(long from, long end, long bytes) {
+    Segment plus(Segment next) {
+      return new Segment(from, next.end, bytes + next.bytes);
     }
   }
 
-  LogCleaner(Database db) {
+  private record Candidate(Segment file, long deadBytes) {
+    /** Returns the bytes read per byte freed. */
+    double cost() {
+      return (double) file.bytes / deadBytes;
+    }
+  }
+
+  LogCleaner(Database db, DeadFrames dead, LongSupplier appliedIndex) {
     this.db = db;
+    this.dead = dead;
+    this.appliedIndex = appliedIndex;
   }
 
-  /** Requests a pass that rewrites at most {@code cost} bytes for each byte that it frees. */
-  void request(long cost) {
-    requested.add(cost);
-    requested.add(Math.min(cost, MAX_QUICK_COST));
-    if (maxCost > MAX_QUICK_COST) {
-      requested.add(maxCost);
-      maxCost = 0;
-    }
-  }
-
-  /** Rewrites files until about {@code roomBytes} are written. Returns whether it rewrote any. */
-  boolean clean(long roomBytes) {
-    return db.hasFrames() && (mergeSmallFiles(roomBytes) || continuePass(roomBytes));
-  }
-
-  private boolean mergeSmallFiles(long roomBytes) {
-    int files = db.frameFiles();
-    mergedFiles = Math.min(mergedFiles, files);
-    if (files < mergedFiles + MAX_FILES) {
+  /**
+   * Rewrites the most profitable files, and returns whether there were any.
+   *
+   * @param maxCost the maximum number of bytes to read for each byte of garbage
+   * @param minBytes does nothing unless it would free this much, because each call flushes the
+   *     store
+   * @param roomBytes stops after writing about this much
+   */
+  boolean clean(long maxCost, long minBytes, long roomBytes) {
+    List<Candidate> candidates =
+        files().values().stream()
+            .map(file -> new Candidate(file, dead.bytes(file.end)))
+            .filter(candidate -> candidate.cost() <= maxCost)
+            .sorted(Comparator.comparingDouble(Candidate::cost))
+            .toList();
+    if (candidates.stream().mapToLong(Candidate::deadBytes).sum() < (isUnfinished ? 1 : minBytes)) {
+      isUnfinished = false;
       return false;
     }
-    for (Segment segment : segments(0, roomBytes)) {
-      Segment small = segment.tail();
-      if (small.files.size() >= MAX_FILES) {
-        rewrite(small);
+    List<Segment> best = candidates.stream().limit(FILES_PER_CALL).map(Candidate::file).toList();
+    isUnfinished = rewrite(best, roomBytes) < candidates.size();
+    return true;
+  }
+
+  /**
+   * Rewrites the next files that have any dead frame in a range of positions, until their size
+   * reaches {@code bytes}. Returns these files, or nothing if no such file is left.
+   */
+  List<Segment> cleanNext(long from, long end, long bytes) {
+    List<Segment> next = new ArrayList<>();
+    NavigableMap<Long, Segment> all = listFiles();
+    long leftBytes = bytes;
+    OptionalLong position = dead.first(from, end);
+    while (position.isPresent() && leftBytes > 0 && next.size() < FILES_PER_CALL) {
+      var file = all.higherEntry(position.getAsLong());
+      if (file == null) {
+        break; // an earlier release has reclaimed the remaining frames
+      }
+      next.add(file.getValue());
+      leftBytes -= file.getValue().bytes;
+      position = dead.first(file.getKey(), end);
+    }
+    if (!next.isEmpty()) {
+      rewrite(next, Long.MAX_VALUE);
+    }
+    return next;
+  }
+
+  /** Merges one run of small files, and returns whether there was one. */
+  boolean mergeSmallFiles(long roomBytes) {
+    int count = db.frameFiles();
+    mergedFiles = Math.min(mergedFiles, count);
+    if (count < mergedFiles + MIN_MERGED_FILES) {
+      return false;
+    }
+    for (List<Segment> run : runs(Math.min(MAX_MERGED_BYTES, roomBytes))) {
+      List<Segment> small = withoutLargeHead(run);
+      if (small.size() >= MIN_MERGED_FILES) {
+        rewrite(small.stream().reduce(Segment::plus).stream().toList(), roomBytes);
         return true;
       }
     }
-    mergedFiles = files;
+    mergedFiles = count;
     return false;
   }
 
-  private boolean continuePass(long roomBytes) {
-    if (maxCost == 0) {
-      maxCost = Objects.requireNonNullElse(requested.pollFirst(), 0L);
-      from = 0;
-      end = Long.MAX_VALUE;
-    }
-    List<Segment> ahead = maxCost == 0 ? List.of() : segments(from, roomBytes);
-    end = ahead.isEmpty() ? from : Math.min(end, ahead.get(ahead.size() - 1).end());
-    boolean hasFreed = false;
-    long left = roomBytes;
-    for (int i = 0; i < SEGMENTS_PER_CALL && left > 0 && from < end; i++) {
-      Segment segment = ahead.get(i);
-      if (isWorthRewriting(segment)) {
-        left -= rewrite(segment);
-        hasFreed = true;
+  /** Divides the files into runs of at most {@code maxBytes}, unless a single file is larger. */
+  private List<List<Segment>> runs(long maxBytes) {
+    List<List<Segment>> runs = new ArrayList<>();
+    long leftBytes = 0;
+    for (Segment file : files().values()) {
+      if (file.bytes > leftBytes) {
+        runs.add(new ArrayList<>());
+        leftBytes = maxBytes;
       }
-      from = segment.end();
+      runs.get(runs.size() - 1).add(file);
+      leftBytes -= file.bytes;
     }
-    if (from >= end) {
-      maxCost = 0;
+    return runs;
+  }
+
+  /** Omits the leading files that outweigh the rest, so that merges rarely repeat a file. */
+  private static List<Segment> withoutLargeHead(List<Segment> run) {
+    long rest = run.stream().skip(1).mapToLong(Segment::bytes).sum();
+    return rest > 0 && run.get(0).bytes > rest ? withoutLargeHead(run.subList(1, run.size())) : run;
+  }
+
+  /** Returns how many of the segments fitted. */
+  private int rewrite(List<Segment> segments, long roomBytes) {
+    listedFiles = UNKNOWN;
+    long flushedIndex = appliedIndex.getAsLong();
+    db.flush();
+    long leftBytes = roomBytes;
+    int done = 0;
+    while (done < segments.size() && leftBytes > 0) {
+      Segment next = segments.get(done++);
+      leftBytes -= dead.delete(next.from, next.end, flushedIndex);
     }
-    return hasFreed;
+    return done;
   }
 
-  private long rewrite(Segment segment) {
-    return db.deleteFrames(key(segment.from()), key(segment.end()), this::isGarbage);
+  private NavigableMap<Long, Segment> files() {
+    return listedFiles == db.frameFiles() ? files : listFiles();
   }
 
-  /** Divides the files from a position on into segments, each of which has at least one file. */
-  private List<Segment> segments(long position, long roomBytes) {
-    List<SstFileMetaData> files =
-        db.files(db.frames())
-            .filter(file -> endOf(file) > position)
-            .sorted(Comparator.comparingLong(LogCleaner::endOf))
-            .toList();
-    long maxBytes = Math.min(SEGMENT_BYTES, roomBytes);
-    List<Segment> segments = new ArrayList<>();
-    int next;
-    for (int first = 0; first < files.size(); first = next) {
-      long bytes = files.get(first).size();
-      for (next = first + 1;
-          next < files.size() && bytes + files.get(next).size() <= maxBytes;
-          next++) {
-        bytes += files.get(next).size();
-      }
-      segments.add(new Segment(files.subList(first, next)));
-    }
-    return segments;
-  }
-
-  /** Confirms a low estimate, because repeated passes would each have a few lucky samples. */
-  private boolean isWorthRewriting(Segment segment) {
-    double minShare = 1.0 / (maxCost + 1);
-    double estimate = estimate(segment);
-    return estimate > 0.5
-        || (estimate >= minShare / 2 && measure(segment.from(), segment.end()) >= minShare);
-  }
-
-  /** Estimates the share of a segment's disk space that is garbage, from random blocks. */
-  private double estimate(Segment segment) {
-    long bytes = bytesBefore(segment, segment.end());
-    long samples = Math.max(MIN_SAMPLES, 2 * maxCost);
-    double sum = 0;
-    for (int i = 0; i < samples; i++) {
-      long last = positionAt(segment, (long) (bytes * (i + random.nextDouble()) / samples));
-      long blockOffset = bytesBefore(segment, last);
-      sum +=
-          measure(
-              blockOffset == 0 ? segment.from() : positionAt(segment, blockOffset - 1) + 1,
-              last + 1);
-    }
-    return sum / samples;
-  }
-
-  /** Returns the position of the last frame in the block at a byte offset. Reads only indexes. */
-  private long positionAt(Segment segment, long offset) {
-    long low = segment.from();
-    long high = segment.end();
-    while (high - low > 1) {
-      long middle = (low + high) >>> 1;
-      if (bytesBefore(segment, middle) <= offset) {
-        low = middle;
-      } else {
-        high = middle;
-      }
-    }
-    return low;
-  }
-
-  private long bytesBefore(Segment segment, long position) {
-    return db.bytes(db.frames(), key(segment.from()), key(position));
-  }
-
-  /** Returns the exact share of garbage among the frames in a range of positions. */
-  private double measure(long from, long end) {
-    long[] bytes = {0};
-    long[] garbage = {0};
-    db.scan(
-        db.frames(),
-        key(from),
-        key(end),
-        row -> {
-          bytes[0] += row.value().length;
-          garbage[0] += isGarbage(row.key()) ? row.value().length : 0;
-          return true;
-        });
-    return (double) garbage[0] / Math.max(1, bytes[0]);
-  }
-
-  private boolean isGarbage(byte[] frameKey) {
-    byte[] row =
-        db.get(db.messages, Rows.messageKey(Rows.number(frameKey, 1), Rows.number(frameKey, 2)));
-    return row == null || FramePointer.of(row).position() != position(frameKey);
-  }
-
-  private static byte[] key(long position) {
-    return Rows.numbers(Rows.FRAME, position);
-  }
-
-  private static long position(byte[] frameKey) {
-    return Rows.number(frameKey, 0);
-  }
-
-  private static long endOf(SstFileMetaData file) {
-    return position(file.largestKey()) + 1;
+  private NavigableMap<Long, Segment> listFiles() {
+    int count = db.frameFiles();
+    NavigableMap<Long, Long> bytesByEnd = new TreeMap<>();
+    db.files(db.frames())
+        .forEach(
+            file ->
+                bytesByEnd.merge(Rows.number(file.largestKey(), 0) + 1, file.size(), Long::sum));
+    files.clear();
+    bytesByEnd.forEach(
+        (end, bytes) ->
+            files.put(end, new Segment(files.isEmpty() ? 0 : files.lastKey(), end, bytes)));
+    dead.divide(files.navigableKeySet());
+    listedFiles = count;
+    return files;
   }
 }

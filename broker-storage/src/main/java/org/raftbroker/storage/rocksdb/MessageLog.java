@@ -24,7 +24,7 @@ import org.rocksdb.WriteBatch;
 /**
  * Stores frames in arrival order, so that their files never overlap, and compaction does not
  * rewrite them (key-value separation; Lu et al., WiscKey, 2016). The message rows are the index by
- * subject. A removal deletes only the message row; {@link LogCleaner} reclaims the frame later.
+ * subject. A removal deletes the message row, and lists the frame among the {@link DeadFrames}.
  *
  * <p>Only the apply thread writes; any thread may read.
  */
@@ -50,25 +50,42 @@ record MessageLog(Database db) {
   /** A position consists of a log index, and this many bits for the offset within the entry. */
   private static final int OFFSET_BITS = 16;
 
-  /** Writes an entry's messages. {@code numbers} maps each of their subjects to its number. */
-  void write(WriteBatch batch, Changes changes, ToLongFunction<Subject> numbers)
+  /** Returns the position after all frames up to a log entry. */
+  static long endOf(long logIndex) {
+    return position(logIndex + 1, 0);
+  }
+
+  /** Returns whether messages with the given total frame size may have a frame in the log. */
+  static boolean mayContain(Database db, long frameBytes) {
+    return db.hasFrames() && frameBytes >= MIN_FRAME_BYTES;
+  }
+
+  /**
+   * Writes an entry's messages. {@code numbers} maps each of their subjects to its number.
+   *
+   * @return the position of each message's frame, or {@link FramePointer#INLINE}
+   */
+  long[] write(WriteBatch batch, Changes changes, ToLongFunction<Subject> numbers)
       throws RocksDBException {
     boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
     boolean usesLog = !isRun && !LegacyFormat.INLINE_FRAMES.appliesAt(changes.level());
     Set<Subject> queued = new HashSet<>();
     changes.groups().wakeups().forEach(wakeup -> queued.add(wakeup.key().subject()));
-    int offset = 0;
-    for (StoredMessage message : changes.messages()) {
+    long[] positions = new long[changes.messages().size()];
+    for (int offset = 0; offset < positions.length; offset++) {
+      StoredMessage message = changes.messages().get(offset);
       long number = numbers.applyAsLong(message.subject());
-      long position = position(changes.logIndex(), offset++);
+      long position = position(changes.logIndex(), offset);
       int minBytes = minFrameBytes(changes.archive().open() || queued.contains(message.subject()));
       byte[] value = message.frame();
-      if (usesLog && value.length >= minBytes && position != FramePointer.INLINE) {
+      positions[offset] = usesLog && value.length >= minBytes ? position : FramePointer.INLINE;
+      if (positions[offset] != FramePointer.INLINE) {
         batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
         value = FramePointer.to(position, value).value();
       }
       batch.put(db.messages, Rows.messageKey(number, message.id()), value);
     }
+    return positions;
   }
 
   private static int minFrameBytes(boolean isConsumed) {

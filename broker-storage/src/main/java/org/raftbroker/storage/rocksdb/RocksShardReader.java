@@ -2,7 +2,6 @@ package org.raftbroker.storage.rocksdb;
 
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -460,35 +459,15 @@ abstract class RocksShardReader implements ShardReader {
    */
   static List<BacklogRange> backlog(
       RocksShardStore store, long afterIndex, Predicate<BacklogRange> wanted) {
-    List<BacklogRange> found = new ArrayList<>();
-    Map<Long, Subject> names = new HashMap<>();
     // Do not scan from the start of the table, which would step over the tombstone of every row
     // removed so far.
     long first = Math.max(afterIndex, store.reader().archive().archivedIndex()) + 1;
-    store.db.scan(
-        store.db.rows,
-        Rows.numbers(Rows.BACKLOG, first),
-        Rows.after(Rows.BACKLOG),
-        row -> {
-          BacklogRange run =
-              Rows.backlogRange(
-                  number -> names.computeIfAbsent(number, store::name), row.key(), row.value());
-          return wanted.test(run) && found.add(run);
-        });
-    return found;
+    return store.backlog.list(first, wanted);
   }
 
   @Override
   public long backlogMillis(long logIndex) {
-    return read(
-        store -> {
-          Row row =
-              store.db.first(
-                  store.db.rows,
-                  Rows.numbers(Rows.BACKLOG, logIndex),
-                  Rows.after(Rows.BACKLOG, logIndex));
-          return row == null ? 0 : Rows.backlogMillis(row.value());
-        });
+    return read(store -> store.backlog.millis(logIndex));
   }
 
   @Override
@@ -625,6 +604,11 @@ abstract class RocksShardReader implements ShardReader {
   @Override
   public int fanOut(Subject subject) {
     return read(store -> store.groups.fanOut(subject));
+  }
+
+  @Override
+  public JournalPosition journalStart() {
+    return read(store -> store.journal.start());
   }
 
   @Override

@@ -1,8 +1,8 @@
 package org.raftbroker.storage.rocksdb;
 
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,7 +22,6 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
-import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -33,7 +32,6 @@ import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
 import org.raftbroker.storage.rocksdb.Rows.OriginRow;
 import org.raftbroker.storage.rocksdb.Rows.Position;
-import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -46,13 +44,6 @@ import org.rocksdb.WriteBatch;
  * and {@link #checkpoint} are thread-safe.
  */
 public final class RocksShardStore implements AutoCloseable {
-  /**
-   * Minimum number of messages for a range delete; fewer are deleted individually. A range
-   * tombstone slightly slows every read of its files, but covers a whole batch of archived messages
-   * with a single row.
-   */
-  private static final int MIN_RANGE_MESSAGES = 16;
-
   /**
    * When the removed messages total at least this many bytes, their size marks are also
    * range-deleted.
@@ -79,7 +70,9 @@ public final class RocksShardStore implements AutoCloseable {
   final PendingRows pending;
   final Journal journal;
   final TierRows tier;
-  private final GarbageTracker garbage;
+  final BacklogRows backlog;
+  private final GarbageCollector garbage;
+  private final JournalCleaner journalCleaner;
   final Map<Long, OriginState> origins = new HashMap<>();
 
   final SettingsRows settings;
@@ -100,7 +93,7 @@ public final class RocksShardStore implements AutoCloseable {
   private volatile long subjectCount;
   private boolean failed;
 
-  RocksShardStore(Database db, StoreBudget unsplit) {
+  RocksShardStore(Database db, StoreBudget unsplit, Duration deletionDeadline) {
     this.db = db;
     this.budget = unsplit;
     this.log = new MessageLog(db);
@@ -114,7 +107,8 @@ public final class RocksShardStore implements AutoCloseable {
     this.split = lastSplit == null ? SplitState.NONE : Rows.split(lastSplit);
     this.groups = new GroupRows(db);
     this.timers = new TimerRows(db);
-    this.garbage = new GarbageTracker(db);
+    this.garbage = new GarbageCollector(db, position, this::appliedIndex, deletionDeadline);
+    this.backlog = new BacklogRows(db, this::name);
     this.tier = new TierRows(db);
     this.cursors =
         new DeltaRows(
@@ -130,6 +124,7 @@ public final class RocksShardStore implements AutoCloseable {
             db,
             () -> budget.journalBytes(),
             position.lastSubjectNumber() == 0 ? JournalPosition.at(0) : position.journalEnd());
+    this.journalCleaner = new JournalCleaner(this);
     byte[] map = db.get(Rows.numbers(Rows.CLUSTER_MAP));
     this.clusterMap = map == null ? VersionedMap.NONE : Rows.clusterMap(map);
     this.subjectCount = position.subjects();
@@ -276,25 +271,13 @@ public final class RocksShardStore implements AutoCloseable {
           batch.put(Rows.numbers(Rows.NAME, state.number()), entry.getKey().utf8());
         }
       }
-      log.write(batch, changes, subject -> numberIn(changes, subject));
-      for (StoredMessage message : changes.messages()) {
-        if (expiresLocally(message, changes)) {
-          long number = numberIn(changes, message.subject());
-          batch.put(
-              Rows.expiresKey(message.expiresAtMillis(), number, message.id()),
-              ByteBuffer.allocate(4).putInt(message.frame().length).array());
-        }
-      }
+      putMessages(batch, changes);
       for (Changes.ReservedRange run : changes.reserved()) {
         batch.put(
             Rows.numbers(Rows.RESERVED, numberIn(changes, run.subject()), run.fromId()),
             Rows.value(run.toId()));
       }
-      for (BacklogRange run : changes.backlog()) {
-        long logMillis =
-            LegacyFormat.NO_LOG_POSITION.appliesAt(position.level()) ? 0 : changes.timeMillis();
-        batch.put(Rows.backlogKey(run), Rows.backlogValue(run, logMillis));
-      }
+      backlog.write(batch, changes, position.level());
       VersionedMap replaced = changes.clusterMap();
       if (replaced != null) {
         batch.put(Rows.numbers(Rows.CLUSTER_MAP), Rows.clusterMapValue(replaced));
@@ -309,14 +292,13 @@ public final class RocksShardStore implements AutoCloseable {
       for (ShardView.ExpiringMessage message : changes.expiredMessages()) {
         if (message.isEvictedRange()) {
           batch.delete(Rows.numbers(Rows.EVICTED, message.subjectNumber(), message.id()));
-        } else {
-          batch.delete(db.messages, Rows.messageKey(message.subjectNumber(), message.id()));
         }
         batch.delete(
             Rows.expiresKey(message.expiresAtMillis(), message.subjectNumber(), message.id()));
       }
       keys.write(batch, changes);
-      garbage.write(batch, changes, groups.deletedBytes(changes.groups()));
+      Runnable removalsWritten =
+          garbage.write(batch, changes, groups.deletedBytes(changes.groups()));
       groups.write(batch, changes.groups());
       timers.write(batch, changes.groups());
       Runnable cursorsWritten =
@@ -360,6 +342,7 @@ public final class RocksShardStore implements AutoCloseable {
         db.write(batch);
         cursorsWritten.run();
         pendingWritten.run();
+        removalsWritten.run();
         groups.remember(changes.groups());
         position = next;
         subjectCount = count;
@@ -370,6 +353,19 @@ public final class RocksShardStore implements AutoCloseable {
     } catch (RocksDBException e) {
       failed = true;
       throw e;
+    }
+  }
+
+  private void putMessages(WriteBatch batch, Changes changes) throws RocksDBException {
+    long[] positions = log.write(batch, changes, subject -> numberIn(changes, subject));
+    for (int i = 0; i < positions.length; i++) {
+      StoredMessage message = changes.messages().get(i);
+      if (expiresLocally(message, changes)) {
+        long number = numberIn(changes, message.subject());
+        batch.put(
+            Rows.expiresKey(message.expiresAtMillis(), number, message.id()),
+            Rows.expiresValue(message.frame().length, positions[i], changes.level()));
+      }
     }
   }
 
@@ -410,24 +406,18 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   private void dropArchived(WriteBatch batch, Changes changes) throws RocksDBException {
-    for (BacklogRange run : changes.archived()) {
-      batch.delete(Rows.backlogKey(run));
-    }
     for (BacklogRange run : BacklogRange.joined(moved(changes))) {
-      if (run.messages() >= MIN_RANGE_MESSAGES) {
-        deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
+      if (run.messages() >= MessageRemover.MIN_RANGE_MESSAGES) {
+        batch.deleteRange(
+            db.messages,
+            Rows.messageKey(run.subjectNumber(), run.fromId()),
+            Rows.messageKey(run.subjectNumber(), run.toId() + 1));
       } else if (run.messages() > 0) {
         for (long id = run.fromId(); id <= run.toId(); id++) {
           batch.delete(db.messages, Rows.messageKey(run.subjectNumber(), id));
         }
       }
     }
-  }
-
-  private void deleteMessages(WriteBatch batch, long number, long fromId, long toId)
-      throws RocksDBException {
-    batch.deleteRange(
-        db.messages, Rows.messageKey(number, fromId), Rows.messageKey(number, toId + 1));
   }
 
   private void putRetention(WriteBatch batch, Changes changes) throws RocksDBException {
@@ -446,7 +436,8 @@ public final class RocksShardStore implements AutoCloseable {
           Rows.value(mark.publishedBytes()));
     }
     for (Changes.RemovedRange run : kept.removed()) {
-      remove(batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())), kept);
+      deleteSizeMarks(
+          batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())), kept);
     }
     if (kept.policies() != null) {
       batch.put(Rows.numbers(Rows.RETENTION), kept.policies().toProto().toByteArray());
@@ -495,43 +486,23 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  private void remove(
+  private void deleteSizeMarks(
       WriteBatch batch, Changes.RemovedRange run, SubjectState state, Changes.Kept kept)
       throws RocksDBException {
-    if (run.messages() >= MIN_RANGE_MESSAGES) {
-      deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
-    } else if (run.messages() > run.toId() - run.fromId()) { // no gaps
-      for (long id = run.fromId(); id <= run.toId(); id++) {
-        batch.delete(db.messages, Rows.messageKey(run.subjectNumber(), id));
-      }
-    } else if (run.messages() > 0) {
-      deleteEach(batch, db.messages, Rows.MESSAGE, run);
-    }
     if (state.tier() != null) {
       return; // size marks stay while the archive has their messages
     }
     // The size marks of a pruned subject also cover its archived messages.
     boolean isComplete = kept.forgotten().contains(run.subject());
+    byte[] from = Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId());
+    byte[] end = Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1);
     if ((isComplete ? state.kept().publishedBytes() : run.bytes()) >= MIN_RANGE_MARKED_BYTES) {
-      batch.deleteRange(
-          Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId()),
-          Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1));
+      batch.deleteRange(from, end);
     } else if (state.kept().publishedBytes() >= Changes.SizeMark.BYTES || run.messages() == 0) {
-      deleteEach(batch, db.rows, Rows.SIZE_MARK, run);
-    }
-  }
-
-  /** Deletes rows one by one; there are few of them, even if the ID range is large. */
-  private void deleteEach(
-      WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
-      throws RocksDBException {
-    List<byte[]> keys =
-        db.keys(
-            family,
-            Rows.numbers(tag, run.subjectNumber(), run.fromId()),
-            Rows.numbers(tag, run.subjectNumber(), run.toId() + 1));
-    for (byte[] key : keys) {
-      batch.delete(family, key);
+      // There are few marks, even if the ID range is large.
+      for (byte[] key : db.keys(db.rows, from, end)) {
+        batch.delete(key);
+      }
     }
   }
 
@@ -601,19 +572,29 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   /**
-   * Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak
-   * size for the last few calls. Must be called every second, on one thread. Blocks while it
-   * rewrites files; log entries can still be applied concurrently. A checkpoint keeps the files
-   * that it links to.
+   * Reclaims the disk space of deleted data, if that is worth its cost or the deletion deadline
+   * requires it. Must be called every second, on one thread. Blocks while it rewrites files; log
+   * entries can still be applied concurrently. A checkpoint keeps the files that it links to.
    *
+   * @param nowMillis the current time, which is compared with log times
    * @param urgent whether the disk is short of space, in which case compaction starts immediately
    *     even if the store has not shrunk, and a higher compaction cost is accepted
    * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the
    *     remaining work
    * @return whether there was anything to compact
    */
-  public boolean compact(boolean urgent, long roomBytes) {
-    return garbage.compact(urgent, roomBytes, budget.shares());
+  public boolean compact(long nowMillis, boolean urgent, long roomBytes) {
+    garbage.onRowsDeleted(journalCleaner.step());
+    return garbage.collect(nowMillis, urgent, roomBytes, budget.shares());
+  }
+
+  /**
+   * Returns the last log entry whose removals are due to leave the disk, or -1 if there is none.
+   * The Raft log contains the removed bodies too, so it must be purged up to this entry.
+   * Thread-safe.
+   */
+  public long erasedIndex() {
+    return garbage.erasedIndex();
   }
 
   /** Makes all applied entries survive a crash without a replay of the log. */

@@ -80,13 +80,15 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
             return false;
           }
           long number = Rows.number(row.key(), 1);
+          ByteBuffer value = ByteBuffer.wrap(row.value());
           return found.add(
               new ExpiringMessage(
                   names.computeIfAbsent(number, store::nameIfKnown),
                   number,
                   Rows.number(row.key(), 2),
                   Rows.number(row.key(), 0),
-                  ByteBuffer.wrap(row.value()).getInt()));
+                  value.getInt(),
+                  value.hasRemaining() ? value.getLong() : ExpiringMessage.UNKNOWN_POSITION));
         });
     return found;
   }

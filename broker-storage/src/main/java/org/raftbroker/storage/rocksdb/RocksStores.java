@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -21,7 +22,6 @@ import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.CompressionType;
 import org.rocksdb.DBOptions;
 import org.rocksdb.Env;
-import org.rocksdb.IndexShorteningMode;
 import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
@@ -95,6 +95,7 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final ColumnFamilyOptions frameOptions;
   private final StoreBudget budget;
+  private final Duration deletionDeadline;
 
   /** Creates the shared resources for stores on a large disk, with as much heap as block cache. */
   public RocksStores(StoreConfig config, int shards) {
@@ -105,7 +106,7 @@ public final class RocksStores implements AutoCloseable {
    * Creates the shared resources for stores on a small disk.
    *
    * @param heapBytes the heap budget for the caches of all stores
-   * @param journalBytes maximum disk space for each store's journal
+   * @param journalBytes the disk space that each store's journal may use for removed messages
    * @param compactionBytes the temporary disk space that one compaction may use. Values below a
    *     gigabyte result in smaller buffers and files, and slower writes
    */
@@ -124,6 +125,7 @@ public final class RocksStores implements AutoCloseable {
             Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, compactionBytes / 4));
     RocksDB.loadLibrary();
 
+    deletionDeadline = config.deletionDeadline();
     budget =
         new StoreBudget(
             shards, heapBytes, bufferBytes, Math.min(journalBytes, Journal.DEFAULT_BYTES));
@@ -211,12 +213,8 @@ public final class RocksStores implements AutoCloseable {
         .setHardPendingCompactionBytesLimit(0)
         .setTargetFileSizeBase(messageOptions.targetFileSizeBase())
         .setCompressionType(CompressionType.LZ4_COMPRESSION)
-        // Blocks are small, because a subject's frames are scattered. LogCleaner needs exact index
-        // keys.
-        .setTableFormatConfig(
-            tableFormat()
-                .setBlockSize(8 * 1024)
-                .setIndexShortening(IndexShorteningMode.kNoShortening));
+        // Blocks are small, because a subject's frames are scattered.
+        .setTableFormatConfig(tableFormat().setBlockSize(8 * 1024));
   }
 
   private BlockBasedTableConfig tableFormat() {
@@ -290,7 +288,7 @@ public final class RocksStores implements AutoCloseable {
       RocksDB db = RocksDB.open(options, directory.toString(), familiesOf(directory), families);
       Database database = new Database(db, families, frameOptions, directory);
       try {
-        return new RocksShardStore(database, budget);
+        return new RocksShardStore(database, budget, deletionDeadline);
       } catch (RuntimeException | Error e) {
         database.close(); // otherwise this process would keep the directory locked
         throw e;

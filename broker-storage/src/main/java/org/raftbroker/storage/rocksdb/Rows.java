@@ -8,15 +8,13 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.LongFunction;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
-import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.SplitState;
@@ -48,15 +46,15 @@ import org.raftbroker.storage.VersionedMap;
  * M number id                          message frame, or a {@link FramePointer}
  * m position number id                 message frame in the {@link MessageLog}
  * R number fromId                      toId of a reserved range
- * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
- * B logIndex number fromId             time, toId, messages, bytes of an unarchived range; name of a forgotten subject
+ * X expiresAt number id                frame size and log position of a message that expires; size 0: an evicted range
+ * B logIndex                           the unarchived ranges of an entry: {@link BacklogRows}
  * A number fromId                      toId, expiry window, skipped: an evicted range, stored only in the archive
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
  * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects
  * L time number prefix                 (empty) expiry index for the idempotency keys in a K row
  * O origin slot                        deduplication record: sequence, log time, outcome; slot = sequence modulo window size
  * J time logIndex                      the IDs that an entry assigned to messages: {@link Journal}
- * H                                    the position from which the journal is complete
+ * H                                    the position from which the journal is complete, and its size
  * Q name                               group
  * U epoch subject                      group cursor, unless superseded by a delta
  * W logIndex                           delta: the cursors that an entry changed: {@link DeltaRows}
@@ -73,6 +71,15 @@ import org.raftbroker.storage.VersionedMap;
  * p                                    retention policies, and the ID floors of forgotten subjects
  * h                                    the last split: shard, modulus, log index, confirmed, pruning progress
  * Z                                    deleted data that awaits compaction: {@link GarbageTracker}
+ * </pre>
+ *
+ * <p>The following rows are local: they differ between replicas, and earlier releases ignore them.
+ *
+ * <pre>
+ * c                                    the state of the {@link GarbageCollector}
+ * g position number id                 size of a frame whose message row is deleted: {@link DeadFrames}
+ * z logIndex number fromId             toId of removed messages whose rows remain: {@link MessageRemover}
+ * I                                    the position after the last evicted message that has left the journal
  * </pre>
  */
 final class Rows {
@@ -115,6 +122,10 @@ final class Rows {
   static final byte RETENTION = 'p';
   static final byte GARBAGE = 'Z';
   static final byte SPLIT = 'h';
+  static final byte COLLECTOR = 'c';
+  static final byte DEAD_FRAME = 'g';
+  static final byte DEFERRED = 'z';
+  static final byte CLEANED_HORIZON = 'I';
 
   private static final int GAP_BYTES = 16;
 
@@ -347,6 +358,13 @@ final class Rows {
     return numbers(EXPIRES, expiresAtMillis, number, id);
   }
 
+  /** Encodes a row of the expiry index. */
+  static byte[] expiresValue(int frameBytes, long framePosition, int level) {
+    return LegacyFormat.EXPIRY_WITHOUT_POSITION.appliesAt(level)
+        ? ByteBuffer.allocate(4).putInt(frameBytes).array()
+        : ByteBuffer.allocate(12).putInt(frameBytes).putLong(framePosition).array();
+  }
+
   static byte[] keyKey(long number, String beginning) {
     return numbersAndText(beginning, KEY, number);
   }
@@ -357,40 +375,6 @@ final class Rows {
 
   static byte[] originKey(long origin, int slot) {
     return ByteBuffer.allocate(10).put(ORIGIN).putLong(origin).put((byte) slot).array();
-  }
-
-  static byte[] backlogKey(BacklogRange run) {
-    return numbers(BACKLOG, run.logIndex(), run.subjectNumber(), run.fromId());
-  }
-
-  /** Encodes a range. Unless it is 0, the log time comes first, marked by the sign bit. */
-  static byte[] backlogValue(BacklogRange run, long logMillis) {
-    byte[] name = run.isForgotten() ? run.subject().utf8() : new byte[0];
-    ByteBuffer out = ByteBuffer.allocate((logMillis == 0 ? 24 : 32) + name.length);
-    return (logMillis == 0 ? out : out.putLong(Long.MIN_VALUE | logMillis))
-        .putLong(run.toId())
-        .putLong(run.messages())
-        .putLong(run.bytes())
-        .put(name)
-        .array();
-  }
-
-  static long backlogMillis(byte[] value) {
-    long first = valueOf(value);
-    return first < -1 ? first & Long.MAX_VALUE : 0; // an empty range ends at -1
-  }
-
-  static BacklogRange backlogRange(LongFunction<Subject> names, byte[] key, byte[] value) {
-    ByteBuffer in = ByteBuffer.wrap(value).position(backlogMillis(value) == 0 ? 0 : Long.BYTES);
-    long toId = in.getLong();
-    long messages = in.getLong();
-    long bytes = in.getLong();
-    Subject subject =
-        in.hasRemaining()
-            ? Subject.accepted(StandardCharsets.UTF_8.decode(in).toString())
-            : names.apply(number(key, 1));
-    return new BacklogRange(
-        number(key, 0), subject, number(key, 1), number(key, 2), toId, messages, bytes);
   }
 
   record OriginRow(long sequence, long timeMillis, Outcome outcome) {

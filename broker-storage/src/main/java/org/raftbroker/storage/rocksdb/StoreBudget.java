@@ -8,7 +8,7 @@ import org.raftbroker.message.HashRange;
  * @param shares the number of shares into which the node's budgets are divided
  * @param heapBytes the maximum heap memory for the caches of all stores
  * @param bufferBytes the maximum memory for the write buffers of all stores
- * @param journalBytes the maximum disk space for this store's journal
+ * @param journalBytes twice the size of the newer part of this store's {@link Journal}
  */
 record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalBytes) {
   static final long MIN_WRITE_BUFFER_BYTES = 4L << 20;

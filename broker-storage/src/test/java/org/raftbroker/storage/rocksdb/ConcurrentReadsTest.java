@@ -38,7 +38,9 @@ final class ConcurrentReadsTest {
     ExecutorService readers = Executors.newFixedThreadPool(4);
     AtomicLong applied = new AtomicLong();
     CountDownLatch activeReaders = new CountDownLatch(4);
-    try (RocksStores stores = new RocksStores(new StoreConfig(4 << 20, 8 << 20), 1)) {
+    try (RocksStores stores =
+        new RocksStores(
+            new StoreConfig(4 << 20, 8 << 20, StoreConfig.DEFAULT.deletionDeadline()), 1)) {
       RocksShardStore store = stores.open(directory.resolve("store"));
       entry(store, 1_000).append(ORDERS, new byte[1]).write();
       applied.set(1);

@@ -31,7 +31,8 @@ final class CrashTest {
   private static final int PER_ENTRY = 20;
 
   /** Uses small buffers, so that flushes and compactions run during the writes. */
-  private static final StoreConfig SMALL = new StoreConfig(4 << 20, 8 << 20);
+  private static final StoreConfig SMALL =
+      new StoreConfig(4 << 20, 8 << 20, StoreConfig.DEFAULT.deletionDeadline());
 
   @TempDir Path directory;
 

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
@@ -46,6 +47,7 @@ public final class EntryWriter {
   private List<ShardView.ExpiringKeys> expiredKeys = List.of();
   private final List<BacklogRange> backlog = new ArrayList<>();
   private List<BacklogRange> archived = List.of();
+  private final List<Changes.RemovedRange> removed = new ArrayList<>();
   private ArchiveState archive;
   private long lastNumber;
   private int level;
@@ -114,6 +116,20 @@ public final class EntryWriter {
     return this;
   }
 
+  /** Deletes the rows of the messages that are unreadable or evicted. */
+  EntryWriter remove(Subject subject) {
+    SubjectState state = state(subject);
+    long fromId = state.kept().removedId() + 1;
+    List<StoredMessage> stored =
+        store.reader().stored(subject, fromId, state.removableId(), Integer.MAX_VALUE);
+    long bytes = stored.stream().mapToLong(message -> message.frame().length).sum();
+    removed.add(
+        new Changes.RemovedRange(
+            subject, state.number(), fromId, state.removableId(), stored.size(), bytes));
+    subjects.put(subject, state.without(stored.size(), bytes).removedUpTo(state.removableId()));
+    return this;
+  }
+
   /** Evicts the messages up to an ID, without removing their rows. */
   EntryWriter evict(Subject subject, long upToId) {
     subjects.put(subject, state(subject).evictedUpTo(upToId, EvictedRange.NEVER));
@@ -178,7 +194,9 @@ public final class EntryWriter {
     expiredMessages = store.view().expiredMessages(timeMillis, limit);
     for (ShardView.ExpiringMessage message : expiredMessages) {
       SubjectState state = state(requireNonNull(message.subject()));
-      subjects.put(requireNonNull(message.subject()), state.without(1, message.frameBytes()));
+      if (message.id() > state.kept().removedId()) {
+        subjects.put(requireNonNull(message.subject()), state.without(1, message.frameBytes()));
+      }
     }
     expiredKeys = store.view().expiredKeys(timeMillis, limit);
     return this;
@@ -203,7 +221,7 @@ public final class EntryWriter {
             archive,
             backlog,
             archived,
-            Changes.Kept.NONE,
+            new Changes.Kept(Map.of(), List.of(), Map.of(), removed, Map.of(), Set.of(), null),
             Changes.Tier.NONE,
             null,
             new GroupChanges(

@@ -39,7 +39,7 @@ final class FullDiskTest {
   @Test
   void fullDiskStopsWritesAndPreservesExistingData() {
     Path directory = disk.resolve("store");
-    StoreConfig small = new StoreConfig(4 << 20, 8 << 20);
+    StoreConfig small = new StoreConfig(4 << 20, 8 << 20, StoreConfig.DEFAULT.deletionDeadline());
     try (RocksStores stores = new RocksStores(small, 1);
         RocksShardStore store = stores.open(directory)) {
       StoreException rejection =

@@ -37,10 +37,10 @@ final class GarbageTrackerTest {
 
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       assertThat(store.diskBytes()).isGreaterThan(12 * MIB);
-      IntStream.range(0, GarbageTracker.CHECKS).forEach(check -> store.compact(false, ROOM));
+      IntStream.range(0, GarbageTracker.CHECKS).forEach(check -> store.compact(0, false, ROOM));
 
       assertThat(store.diskBytes()).as("with a block of the write buffer").isLessThan(4 * MIB);
-      assertThat(store.compact(true, ROOM)).as("anything left").isFalse();
+      assertThat(store.compact(0, true, ROOM)).as("anything left").isFalse();
     }
   }
 
@@ -51,10 +51,10 @@ final class GarbageTrackerTest {
         publish(store, second, 5);
         entry(store, second + 1).expire(100).write();
 
-        assertThat(store.compact(false, ROOM)).isFalse();
+        assertThat(store.compact(0, false, ROOM)).isFalse();
       }
 
-      assertThat(store.compact(true, ROOM)).isTrue();
+      assertThat(store.compact(0, true, ROOM)).isTrue();
     }
   }
 
@@ -77,7 +77,7 @@ final class GarbageTrackerTest {
       }
 
       int calls = 0;
-      while (store.compact(true, 2 * MIB)) {
+      while (store.compact(0, true, 2 * MIB)) {
         calls++;
       }
 

@@ -90,6 +90,7 @@ final class JournalTest {
 
   @Test
   void reportsDroppedHistoryInsteadOfSkippingItEvenAfterARestart() {
+    entry(store, 1).atLevel(FeatureLevel.RECOVERY).write();
     for (int time = 1; time <= 10; time++) {
       entry(store, time).append(A, BODY).write();
     }
@@ -106,12 +107,82 @@ final class JournalTest {
         .hasSize(6);
   }
 
+  /** Regression test: beyond a fixed size, a wildcard replay had to read subject by subject. */
+  @Test
+  void coversAllLocalMessages() {
+    for (int time = 1; time <= 100; time++) {
+      entry(store, time).append(A, BODY).write();
+      clean();
+    }
+
+    assertThat(read(START, 999).ranges()).hasSize(100);
+  }
+
+  @Test
+  void omitsRemovedMessagesAndKeepsThePositionsOfTheOthers() {
+    entry(store, 1).append(B, BODY).append(A, BODY, 2).append(B, BODY).append(A, BODY).write();
+    entry(store, 1).append(A, BODY, 2).append(B, BODY).append(A, BODY, 2).write();
+    JournalPage.Range kept = read(START, 99).ranges().get(3);
+    fillNewerPart();
+    entry(store, 2).expire(99).write();
+    entry(store, 2).purge(B, store.reader().head(B)).remove(B).write();
+    reopen();
+
+    clean();
+
+    assertThat(read(START, 99).ranges())
+        .filteredOn(range -> range.position().timeMillis() == 1)
+        .containsExactly(kept);
+    assertThat(read(kept.position(), 99).ranges()).startsWith(kept);
+    assertThat(read(kept.position().plus(1), 99).ranges()).doesNotContain(kept);
+  }
+
+  @Test
+  void checksNothingUntilHalfOfTheMessagesAreRemoved() {
+    fillNewerPart();
+    fillNewerPart();
+
+    entry(store, 2).purge(B, 11).remove(B).write();
+    clean();
+    assertThat(ranges(read(START, 99))).startsWith("orders.b 1-1");
+    entry(store, 2).purge(B, 12).remove(B).write();
+    clean();
+    assertThat(ranges(read(START, 99))).startsWith("orders.b 13-13");
+  }
+
+  @Test
+  void startsAfterTheLastEvictedMessageEvenAfterARestart() {
+    entry(store, 1).openArchive().append(A, BODY).write();
+    fillNewerPart();
+    fillNewerPart();
+    JournalPosition first = read(START, 99).ranges().get(0).position();
+    JournalPosition afterEvicted = read(START, 99).ranges().get(14).position();
+    entry(store, 2).markArchived(store.appliedIndex()).evict(B, 13).remove(B).write();
+
+    clean();
+    reopen();
+
+    assertThat(store.reader().journal(first, SubjectPattern.ALL, HashRange.ALL, 99)).isNull();
+    assertThat(store.reader().journalStart()).isEqualTo(afterEvicted);
+    assertThat(ranges(read(afterEvicted, 99))).startsWith("orders.b 14-14").hasSize(11);
+  }
+
   @Test
   void doesNotClaimTheHistoryOfImportedSubjects() {
     entry(store, 5).atLevel(FeatureLevel.FIRST).adopt(A).write();
 
     assertThat(store.reader().journal(JournalPosition.at(4), SubjectPattern.ALL, HashRange.ALL, 9))
         .isNull();
+  }
+
+  private void fillNewerPart() {
+    for (int i = 0; i < 12; i++) {
+      entry(store, 2).append(B, BODY).write();
+    }
+  }
+
+  private void clean() {
+    store.compact(0, false, 1 << 20);
   }
 
   private void reopen() {

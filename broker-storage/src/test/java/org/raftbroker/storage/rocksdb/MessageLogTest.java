@@ -11,6 +11,8 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,6 +28,7 @@ import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.SstFileMetaData;
+import org.rocksdb.WriteBatch;
 
 final class MessageLogTest {
   private static final int MIB = 1 << 20;
@@ -96,7 +99,8 @@ final class MessageLogTest {
 
     reopen();
     assertThat(frames()).isEqualTo(readable()).isEqualTo(120);
-    assertThat(store.diskBytes()).isLessThan(MIB);
+    assertThat(store.db.files(store.db.frames()).mapToLong(SstFileMetaData::size).sum())
+        .isLessThan(MIB / 4);
   }
 
   @Test
@@ -114,51 +118,109 @@ final class MessageLogTest {
   }
 
   @Test
-  void findsAFewLargeRemovedMessagesAmongManySmallOnes() {
-    for (int i = 0; i < 3000; i++) {
-      boolean isLarge = i % 500 == 250;
-      entry(store, now).append(ORDERS, body(isLarge ? MIB : 300), isLarge ? now + 1 : 0).write();
-    }
-    expire();
-
-    settle();
-
-    assertThat(frames()).isEqualTo(2994);
-  }
-
-  /** Regression test: samples saw only the last frame of each block. */
-  @Test
-  void findsRemovedMessagesThatShareBlocksWithLargerOnes() {
-    for (int i = 0; i < 800; i++) {
-      entry(store, now).append(ORDERS, body(6000), now + 1).append(ORDERS, body(9000)).write();
-    }
-    expire();
-
-    settle();
-
-    assertThat(frames()).isEqualTo(800);
-  }
-
-  @Test
   void reclaimsSparseGarbageOnlyOnAFullDisk() {
-    for (int i = 1; i <= 500; i++) {
-      entry(store, now).append(ORDERS, body(16_000), i % 50 == 0 ? now + 1 : 0).write();
-      if (i % 50 == 0) {
-        store.db.flush();
-      }
-    }
+    publishLarge(500, i -> i % 50 != 0);
     expire();
-    LogCleaner cleaner = new LogCleaner(store.db);
-    for (int pass = 0; pass < 5; pass++) {
-      cleaner.request(16);
-      assertThat(cleaner.clean(MIB)).isFalse();
-    }
+    settle();
+    assertThat(frames()).isEqualTo(500);
 
-    for (int second = 0; second < 20; second++) {
-      store.compact(true, 2 * MIB);
-    }
+    store.compact(now, true, 100 * MIB);
 
     assertThat(frames()).isEqualTo(490);
+  }
+
+  /** Regression test: each small removal made the cleaner read every file with some garbage. */
+  @Test
+  void smallRemovalLeavesOldFilesWithLittleGarbageAlone() {
+    publish(8, i -> i % 4 != 0);
+    expire();
+    settle();
+    List<String> old = files();
+
+    publish(5, i -> false);
+    expire();
+    settle();
+
+    assertThat(files()).containsExactlyInAnyOrderElementsOf(old);
+  }
+
+  /** Regression test: on a full disk, other removals kept interrupting the search for garbage. */
+  @Test
+  void rewritesTheMostProfitableFileFirst() {
+    publish(1, i -> i % 10 != 0);
+    publish(1, i -> i % 2 != 0);
+    publish(1, i -> i % 5 != 0);
+    store.db.compact(store.db.frames(), Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME));
+    expire();
+
+    store.compact(now, true, 1);
+    assertThat(frames()).isEqualTo(2500);
+    store.compact(now, true, 1);
+    assertThat(frames()).isEqualTo(2300);
+  }
+
+  @Test
+  void countsAreRebuiltFromACheckpoint() throws IOException {
+    publish(10, i -> i % 2 == 0);
+    expire();
+    store.checkpoint(directory.resolve("checkpoint"));
+    store.close();
+    stores.restore(directory.resolve("checkpoint"), directory.resolve("copy"));
+    store = stores.open(directory.resolve("copy"));
+
+    settle();
+
+    assertThat(frames()).isEqualTo(readable()).isEqualTo(5000);
+  }
+
+  @Test
+  void reclaimsExpiredMessagesOfAnEarlierFeatureLevel() {
+    entry(store, now).atLevel(FeatureLevel.RECOVERY).write();
+    publish(10, i -> i % 2 == 0);
+    expire();
+
+    settle();
+
+    assertThat(frames()).isEqualTo(readable()).isEqualTo(5000);
+  }
+
+  @Test
+  void findsGarbageThatAnEarlierReleaseHasNotListed() throws RocksDBException {
+    publish(12, i -> i % 2 == 0);
+    expire();
+    try (WriteBatch batch = new WriteBatch()) {
+      batch.deleteRange(Rows.numbers(Rows.DEAD_FRAME), Rows.after(Rows.DEAD_FRAME));
+      batch.delete(Rows.numbers(Rows.COLLECTOR));
+      store.db.write(batch);
+    }
+    reopen();
+    store.compact(now, false, 4 * MIB);
+    entry(store, now).write(); // records the progress of the scan
+    reopen();
+
+    settle();
+
+    assertThat(frames()).isEqualTo(readable()).isEqualTo(6000);
+  }
+
+  @Test
+  void removalBeyondTheReadLimitContinuesInTheBackground() {
+    int messages = 2 * MessageRemover.MAX_READ_MESSAGES + 1;
+    for (int i = 0; i < messages; i += 1000) {
+      EntryWriter next = entry(store, now).append(new Subject("s0"), body(300));
+      IntStream.range(i, Math.min(i + 1000, messages))
+          .forEach(any -> next.append(ORDERS, body(300)));
+      next.write();
+    }
+
+    entry(store, now).purge(ORDERS, messages).remove(ORDERS).append(ORDERS, body(300)).write();
+    assertThat(store.reader().read(ORDERS, 1, MIB)).hasSize(1);
+    assertThat(store.reader().stored(ORDERS, 1, 1, MIB)).as("not deleted yet").hasSize(1);
+    reopen();
+    settle();
+
+    assertThat(store.reader().stored(ORDERS, 1, MIB)).hasSize(1);
+    assertThat(frames()).isEqualTo(readable() + 1).isEqualTo(34);
   }
 
   /** Regression test: after a split, the first frames filled the node's write buffers. */
@@ -176,7 +238,7 @@ final class MessageLogTest {
     for (int second = 0; second < 30; second++) {
       publish(1, i -> false);
       expire();
-      store.compact(false, 4 * MIB);
+      store.compact(now, false, 4 * MIB);
       assertThat(frames()).isLessThan(10_000);
     }
   }
@@ -189,7 +251,7 @@ final class MessageLogTest {
       entry(store, 1).append(ORDERS, body(300)).write();
       // Flushes, and waits until the file has moved down.
       store.db.compact(store.db.frames(), Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME));
-      store.compact(false, 4 * MIB);
+      store.compact(now, false, 4 * MIB);
     }
 
     assertThat(files()).hasSizeLessThan(35).containsAll(large);
@@ -200,9 +262,7 @@ final class MessageLogTest {
   void crashAfterCleaningLeavesNoRowWithoutItsFrame() throws IOException {
     publish(1, i -> i == 0);
     expire(); // only in the write buffer
-    LogCleaner cleaner = new LogCleaner(store.db);
-    cleaner.request(1);
-    assertThat(cleaner.clean(MIB)).isTrue();
+    assertThat(cleaner().clean(3, 1, MIB)).isTrue();
 
     stores.restore(directory.resolve("store"), directory.resolve("crashed"));
     store.close();
@@ -212,10 +272,20 @@ final class MessageLogTest {
   }
 
   @Test
+  void keepsAFrameWhoseRemovalHasNotBeenFlushed() {
+    publish(1, i -> i == 0);
+    long flushedIndex = store.appliedIndex();
+    expire();
+
+    new DeadFrames(store.db).delete(0, MessageLog.endOf(flushedIndex), flushedIndex);
+
+    assertThat(frames()).isEqualTo(1000);
+  }
+
+  @Test
   void reportsAMissingFrameAsDamage() {
     publish(1, i -> true);
-    store.db.deleteFrames(
-        Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
+    deleteFrames(key -> Rows.number(key, 2) == 5);
 
     // Check the single read first: a range read retries for as long as the damage is unreported.
     assertThatThrownBy(() -> store.reader().message(new Subject("s0"), 5))
@@ -245,8 +315,7 @@ final class MessageLogTest {
   @Test
   void prefetchReturnsTheSelectedMessagesAtAnyDensity() {
     publish(1, i -> true);
-    store.db.deleteFrames(
-        Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> Rows.number(key, 2) == 5);
+    deleteFrames(key -> Rows.number(key, 2) == 5);
     List<JournalPage.Range> all =
         Objects.requireNonNull(
                 store
@@ -384,7 +453,7 @@ final class MessageLogTest {
     var row = new Database.Row(key, Objects.requireNonNull(store.db.get(store.db.messages, key)));
 
     expire();
-    deleteAllFrames();
+    deleteFrames(any -> true);
 
     assertThat(store.log.messages(ORDERS, List.of(row))).isNull();
   }
@@ -392,7 +461,7 @@ final class MessageLogTest {
   @Test
   void nonBlockingReadLeavesAMissingFrameToTheBlockingRead() {
     appendEntries(1);
-    deleteAllFrames();
+    deleteFrames(any -> true);
 
     assertThatThrownBy(() -> store.log.frame(1, 1)).isInstanceOf(StoreException.class);
 
@@ -418,13 +487,23 @@ final class MessageLogTest {
     }
   }
 
+  /** Like {@link #publish}, for messages of 16 KB in files of 50. */
+  private void publishLarge(int messages, IntPredicate isKept) {
+    for (int i = 1; i <= messages; i++) {
+      entry(store, now).append(ORDERS, body(16_000), isKept.test(i) ? 0 : now + 1).write();
+      if (i % 50 == 0) {
+        store.db.flush();
+      }
+    }
+  }
+
   private void expire() {
     entry(store, ++now).expire(Integer.MAX_VALUE).write();
   }
 
   private void settle() {
     for (int second = 0; second < 4 * GarbageTracker.CHECKS; second++) {
-      store.compact(false, 4 * MIB);
+      store.compact(now, false, 4 * MIB);
     }
   }
 
@@ -465,9 +544,24 @@ final class MessageLogTest {
     }
   }
 
-  private void deleteAllFrames() {
+  private void deleteFrames(Predicate<byte[]> isDeleted) {
+    byte[] from = Rows.numbers(Rows.FRAME);
+    byte[] end = Rows.after(Rows.FRAME);
     store.db.flush();
-    store.db.deleteFrames(Rows.numbers(Rows.FRAME), Rows.after(Rows.FRAME), key -> true);
+    store.db.deleteFrames(
+        from,
+        end,
+        tombstones -> {
+          for (byte[] key : store.db.keys(store.db.frames(), from, end)) {
+            if (isDeleted.test(key)) {
+              tombstones.delete(key);
+            }
+          }
+        });
+  }
+
+  private LogCleaner cleaner() {
+    return new LogCleaner(store.db, new DeadFrames(store.db), store::appliedIndex);
   }
 
   private List<Long> prefetchedIds() {

@@ -47,6 +47,9 @@ import org.raftbroker.time.Scheduler;
  * does not notice immediately, and some of its entries are committed without its knowledge.
  */
 final class SimulatedRaft {
+  /** The number of entries between two calls that clean the journal and reclaim space. */
+  private static final int COMPACTION_INTERVAL = 16;
+
   private static final Duration HEARTBEAT = ofMillis(250);
   private static final long ELECTION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -296,6 +299,9 @@ final class SimulatedRaft {
         }
         Violation.unless(
             outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
+        if (done % COMPACTION_INTERVAL == 0) {
+          own.compact(node.millis(), false, Long.MAX_VALUE / 4);
+        }
         listener.onApplied(shard, applied.changes().messages());
         listener.onChanged(shard, applied.changes());
       }

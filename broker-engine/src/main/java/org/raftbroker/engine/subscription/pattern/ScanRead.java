@@ -36,17 +36,15 @@ final class ScanRead {
     this.position = from.toBuilder();
   }
 
-  /** Returns the start position of a scan from the given time to the present. */
+  /** Returns the start position of a scan from the given time to the start of the journal. */
   static ShardPosition since(long timeMillis, JournalReader reader) {
+    long startMillis = reader.journalStart().timeMillis();
     JournalPosition end = reader.journalEnd();
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
-    // Check whether the journal covers the whole current millisecond. It may not if it was just
-    // created, or if a faulty clock has frozen the log time.
-    boolean hasNow =
-        reader.journal(JournalPosition.at(end.timeMillis()), SubjectPattern.ALL, HashRange.ALL, 0)
-            != null;
-    return (hasNow
-            ? scan.setUntilMillis(end.timeMillis())
+    // The journal may start in the current millisecond if it was just created, or if a faulty clock
+    // has frozen the log time. Later entries may then have the same time.
+    return (startMillis < end.timeMillis()
+            ? scan.setUntilMillis(startMillis + 1)
             : scan.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex()))
         .build();
   }

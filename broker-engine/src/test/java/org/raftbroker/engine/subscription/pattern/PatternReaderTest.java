@@ -40,7 +40,7 @@ final class PatternReaderTest {
   private ShardPosition position = ShardPosition.getDefaultInstance();
 
   PatternReaderTest(@TempDir Path directory) {
-    leader = new TestShard(directory, JOURNAL_BYTES);
+    leader = TestShard.withJournalLimit(directory, JOURNAL_BYTES);
     matches = new PatternReader(leader.shards, leader.timer);
     leader.listen(changes -> matches.onApplied(0, changes.messages()));
   }
