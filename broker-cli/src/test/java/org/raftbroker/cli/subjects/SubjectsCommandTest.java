@@ -160,7 +160,7 @@ class SubjectsCommandTest {
 
     assertThat(ctl("subjects", "describe", "orders").lines())
         .containsSubsequence(
-            "messages: 4",
+            "messages: at most 4",
             "first id: 2",
             "last id: 5",
             "stored: 2 messages, 14 B",
@@ -275,7 +275,7 @@ class SubjectsCommandTest {
             SUBJECT    SHARD  MESSAGES  FIRST  LAST  ARCHIVED  SETTINGS
             audit.log  0      0         1      0     0         \
             default-expiration=90s,max-body=1000,max-messages=5,max-age=7d,max-bytes=1GiB
-            orders     0      10        3      12    10        -
+            orders     0      <=10      3      12    10        -
             """);
   }
 
