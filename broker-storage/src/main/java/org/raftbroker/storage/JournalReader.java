@@ -2,6 +2,7 @@ package org.raftbroker.storage;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
@@ -12,8 +13,11 @@ import org.raftbroker.message.SubjectPattern;
  * for the threading and error contract.
  */
 public interface JournalReader {
-  /** Returns the position from which the journal is complete. Never accesses the disk. */
-  JournalPosition journalStart();
+  /**
+   * Returns the position from which the journal is complete, unless the journal has a size limit
+   * that keeps moving this position. Never accesses the disk.
+   */
+  Optional<JournalPosition> fixedJournalStart();
 
   /** Returns the position after the last applied entry. Never accesses the disk. */
   JournalPosition journalEnd();

@@ -255,8 +255,10 @@ public final class ShardMaintenance implements AutoCloseable {
 
   private boolean remove(Parts parts)
       throws InterruptedException, ExecutionException, TimeoutException {
-    parts.logRoll.rollIfDue(parts.replica.erasedIndex());
-    return parts.replica.expiry().removeSome(parts.shard, shared.clockMillis().getAsLong());
+    boolean isBehind =
+        parts.replica.expiry().removeSome(parts.shard, shared.clockMillis().getAsLong());
+    parts.logRoll.rollIfDue(parts.replica.erasedIndex(), parts.replica.appliedIndex());
+    return isBehind;
   }
 
   /** Runs a task's steps round-robin across the shards until no shard has work left. */

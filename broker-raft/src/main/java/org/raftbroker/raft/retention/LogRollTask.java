@@ -19,17 +19,23 @@ public final class LogRollTask {
 
   private final ReplicatedShard shard;
   private long rolledIndex = -1;
+  // The entries up to here are from other leaders, and a new term starts a new segment.
+  private long inheritedIndex = -1;
 
   public LogRollTask(ReplicatedShard shard) {
     this.shard = shard;
   }
 
-  /** If this node leads the shard, closes the segment that contains the given entry. */
-  public void rollIfDue(long erasedIndex)
+  /** If this node leads the shard, closes the segment that contains the erased entry. */
+  public void rollIfDue(long erasedIndex, long appliedIndex)
       throws InterruptedException, ExecutionException, TimeoutException {
-    if (erasedIndex > rolledIndex && shard.status().leads()) {
-      append(RaftConfig.DEFAULT.segmentBytes());
-      append(0); // starts the next segment
+    if (!shard.status().leads()) {
+      inheritedIndex = appliedIndex;
+    } else if (erasedIndex > rolledIndex) {
+      if (erasedIndex > inheritedIndex) {
+        append(RaftConfig.DEFAULT.segmentBytes());
+      }
+      append(0); // a purge needs a snapshot of an entry in the next segment
       rolledIndex = erasedIndex;
     }
   }

@@ -9,7 +9,7 @@ import java.time.Duration;
  * disk. Free of side effects and thread-safe. Times are in milliseconds since the Unix epoch.
  */
 final class ErasureSchedule {
-  /** A small store finishes early, instead of taking hours for a few files. */
+  /** The rate of all of a node's stores, so that small stores do not take hours for a few files. */
   static final long MIN_BYTES_PER_SECOND = 4L << 20;
 
   private static final long NEVER = Long.MAX_VALUE;
@@ -60,13 +60,13 @@ final class ErasureSchedule {
   }
 
   /** Starts an erasure of the removals up to an entry, which may rewrite the whole store. */
-  synchronized void start(long nowMillis, long appliedIndex, long storeBytes) {
+  synchronized void start(long nowMillis, long appliedIndex, long storeBytes, int shares) {
     erasingMillis = pendingMillis;
     pendingMillis = lastRemovalIndex > appliedIndex ? nowMillis : NEVER;
     erasedIndex = appliedIndex;
     startMillis = nowMillis;
     bytesPerMillisecond =
-        Math.max(MIN_BYTES_PER_SECOND / 1000.0, storeBytes * 4.0 / deadlineMillis);
+        Math.max(MIN_BYTES_PER_SECOND / 1000.0 / shares, storeBytes * 4.0 / deadlineMillis);
     usedBytes = 0;
   }
 

@@ -21,7 +21,7 @@ import org.rocksdb.WriteBatch;
  * {@link #write}, and one other thread calls {@link #collect}.
  */
 final class GarbageCollector {
-  /** The cleaner reads at most this many bytes for each byte that it frees. */
+  /** The cleaner reads at most this many bytes for each uncompressed byte that it frees. */
   private static final long MAX_COST = 3;
 
   /** While removals continue, the logs of all stores may hold this much profitable garbage. */
@@ -151,6 +151,9 @@ final class GarbageCollector {
     long halfBytes = roomBytes / 2 + 1;
     boolean hasCompacted = rows.compact(urgent, halfBytes);
     hasCompacted |= db.hasFrames() && cleanLog(urgent, halfBytes, shares);
+    if (erasureRanges.isEmpty() && schedule.isDue(nowMillis)) {
+      startErasure(nowMillis, shares);
+    }
     return erase(nowMillis, hasCompacted ? roomBytes / 8 + 1 : halfBytes) || hasCompacted;
   }
 
@@ -176,11 +179,8 @@ final class GarbageCollector {
     return cleaner.mergeSmallFiles(roomBytes) || cleaner.clean(MAX_COST, minBytes, roomBytes);
   }
 
-  /** Starts or continues an erasure, and returns whether it has taken a step. */
+  /** Continues the running erasure, and returns whether it has taken a step. */
   private boolean erase(long nowMillis, long roomBytes) {
-    if (erasureRanges.isEmpty() && schedule.isDue(nowMillis)) {
-      startErasure(nowMillis);
-    }
     boolean hasStepped = false;
     long leftBytes = roomBytes;
     while (!erasureRanges.isEmpty() && leftBytes > 0 && schedule.permitsStep(nowMillis)) {
@@ -192,10 +192,10 @@ final class GarbageCollector {
     return hasStepped;
   }
 
-  private void startErasure(long nowMillis) {
+  private void startErasure(long nowMillis, int shares) {
     long index = appliedIndex.getAsLong();
     db.flush();
-    schedule.start(nowMillis, index, db.bytes());
+    schedule.start(nowMillis, index, db.bytes(), shares);
     erasureFrom = 0;
     erasureEnd = db.hasFrames() ? MessageLog.endOf(index) : 0;
     erasureRanges.add(CompactionRange.all(db, db.messages));

@@ -5,11 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -24,9 +26,9 @@ import org.rocksdb.WriteBatch;
  * messages without scanning every subject, or the bodies in the {@link MessageLog}.
  *
  * <p>When the newer part of the journal is full, it joins the older part, which the {@link
- * JournalCleaner} shrinks to the messages that are still in the store. Below feature level 5, the
- * older part is dropped instead. Replicas may differ in how much history they retain. Only the
- * apply thread adds rows; any thread may read.
+ * JournalCleaner} shrinks to the messages that are still in the store. With an archive, or below
+ * feature level 5, the older part is dropped instead. Replicas may differ in how much history they
+ * retain. Only the apply thread adds rows; any thread may read.
  */
 final class Journal {
   /**
@@ -43,10 +45,8 @@ final class Journal {
   private final Database db;
   private final LongSupplier maxBytes;
 
-  // The journal is complete from the later of these positions. The apply thread moves the first,
-  // and the cleaner moves the second. Each has its own row, so that no write undoes the other's.
+  // The position from which the journal is complete.
   private volatile JournalPosition horizon;
-  private volatile JournalPosition cleanedHorizon;
 
   // The following fields are guarded by "this". Where the newer part begins, and its size:
   private JournalPosition middle;
@@ -69,8 +69,6 @@ final class Journal {
     this.newerBytes = in.hasRemaining() ? in.getLong() : 0;
     this.listedMessages = in.hasRemaining() ? in.getLong() : 0;
     this.removedMessages = in.hasRemaining() ? in.getLong() : 0;
-    byte[] cleaned = db.get(Rows.numbers(Rows.CLEANED_HORIZON));
-    this.cleanedHorizon = cleaned == null ? horizon : position(ByteBuffer.wrap(cleaned));
   }
 
   private static JournalPosition position(ByteBuffer in) {
@@ -83,7 +81,7 @@ final class Journal {
 
   synchronized void write(WriteBatch batch, Changes changes) throws RocksDBException {
     JournalPosition here = new JournalPosition(changes.timeMillis(), changes.logIndex(), 0);
-    boolean isCleaned = !LegacyFormat.FIXED_SIZE_JOURNAL.appliesAt(changes.level());
+    boolean isCleaned = isCleaned(changes.level(), changes.archive());
     boolean adopts =
         !changes.subjects().isEmpty()
             && changes.archive().incarnation().number() != 0
@@ -154,15 +152,17 @@ final class Journal {
     listedMessages += messages;
   }
 
-  /** Implements {@link JournalReader#journalStart}. */
-  JournalPosition start() {
-    return horizon.atLeast(cleanedHorizon);
+  /** Implements {@link JournalReader#fixedJournalStart}. */
+  Optional<JournalPosition> fixedStart(Rows.Position applied) {
+    return isCleaned(applied.level(), applied.archive()) ? Optional.of(horizon) : Optional.empty();
   }
 
-  /** Advances the start, before the cleaner's batch deletes the earlier rows. */
-  void startAt(WriteBatch batch, JournalPosition start) throws RocksDBException {
-    cleanedHorizon = start;
-    batch.put(Rows.numbers(Rows.CLEANED_HORIZON), put(ByteBuffer.allocate(16), start).array());
+  /**
+   * An evicted message can still be read, so its row cannot be omitted, and reading the archive in
+   * journal order takes a query per message.
+   */
+  private static boolean isCleaned(int level, ArchiveState archive) {
+    return !LegacyFormat.FIXED_SIZE_JOURNAL.appliesAt(level) && archive.incarnation().number() == 0;
   }
 
   /** Implements {@link JournalReader#journal}, up to {@code end}. */
@@ -179,7 +179,7 @@ final class Journal {
     JournalPosition next = (scan.unread == null ? end : scan.unread).atLeast(from);
     // Check the horizon after the scan, because the scanned rows may have been dropped
     // concurrently.
-    return from.compareTo(start()) < 0
+    return from.compareTo(horizon) < 0
         ? null
         : new JournalPage(scan.ranges, next, next.compareTo(end) >= 0);
   }

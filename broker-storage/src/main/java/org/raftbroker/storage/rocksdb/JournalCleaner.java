@@ -2,7 +2,6 @@ package org.raftbroker.storage.rocksdb;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.JournalPage.Range;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.SubjectState;
@@ -14,8 +13,7 @@ import org.rocksdb.WriteBatch;
  * Shrinks the {@link Journal} to the messages that are still in the store. A pass starts when half
  * of the listed messages have been removed, so it checks at most two per removed message.
  *
- * <p>A removed message is simply omitted. An evicted message can still be read, so the journal then
- * starts after it. Confined to the thread that compacts.
+ * <p>Confined to the thread that compacts.
  */
 final class JournalCleaner {
   private static final long BATCH_BYTES = 512L << 10;
@@ -30,12 +28,6 @@ final class JournalCleaner {
   private JournalPosition from = JournalPosition.at(0);
   private JournalPosition end = from;
   private long seenBytes;
-
-  private enum Place {
-    STORE,
-    ARCHIVE,
-    NOWHERE
-  }
 
   JournalCleaner(RocksShardStore store) {
     this.store = store;
@@ -74,70 +66,50 @@ final class JournalCleaner {
 
   private long clean(List<Row> rows) throws RocksDBException {
     JournalPosition next = rows.isEmpty() ? end : after(rows.get(rows.size() - 1));
-    JournalPosition start = journal.start();
     List<Row> kept = new ArrayList<>();
     for (Row row : rows) {
-      List<Range> local = after(row).compareTo(start) <= 0 ? List.of() : localRanges(row);
-      if (local == null) {
-        start = after(row);
-        kept.clear();
-      } else if (!local.isEmpty()) {
-        kept.add(new Row(row.key(), JournalRow.encode(local)));
-        journal.onKept(local.stream().mapToLong(Range::count).sum());
+      List<Range> ranges = retainedRanges(row);
+      if (!ranges.isEmpty()) {
+        kept.add(new Row(row.key(), JournalRow.encode(ranges)));
+        journal.onKept(ranges.stream().mapToLong(Range::count).sum());
       }
     }
     long deletedBytes = size(rows) - size(kept);
     if (deletedBytes > 0) {
-      replace(next, start, kept);
+      try (WriteBatch batch = new WriteBatch()) {
+        // One range tombstone is cheaper for readers to skip than a tombstone per row.
+        batch.deleteRange(JournalRow.key(from), JournalRow.key(next));
+        for (Row row : kept) {
+          batch.put(row.key(), row.value());
+        }
+        store.db.write(batch);
+      }
     }
     from = next;
     return deletedBytes;
   }
 
-  /** Replaces the rows up to {@code next}. One range tombstone is cheap for readers to skip. */
-  private void replace(JournalPosition next, JournalPosition start, List<Row> kept)
-      throws RocksDBException {
-    try (WriteBatch batch = new WriteBatch()) {
-      boolean hasNewStart = start.compareTo(journal.start()) > 0;
-      if (hasNewStart) {
-        journal.startAt(batch, start);
-      }
-      batch.deleteRange(
-          JournalRow.key(hasNewStart ? JournalPosition.at(0) : from), JournalRow.key(next));
-      for (Row row : kept) {
-        batch.put(row.key(), row.value());
-      }
-      store.db.write(batch);
-    }
-  }
-
-  /** Returns a row's ranges that have a message in the store, or null if a message is evicted. */
-  private @Nullable List<Range> localRanges(Row row) {
-    List<Range> local = new ArrayList<>();
+  private List<Range> retainedRanges(Row row) {
+    List<Range> retained = new ArrayList<>();
     for (JournalRow ranges = new JournalRow(row); ranges.next(); ) {
       Range range = ranges.rangeAfter(0);
-      Place place = store.consistently(() -> placeOf(range));
-      if (place == Place.ARCHIVE) {
-        return null;
-      }
-      if (place == Place.STORE) {
-        local.add(range);
+      if (store.consistently(() -> hasMessage(range))) {
+        retained.add(range);
       }
     }
-    return local;
+    return retained;
   }
 
-  private Place placeOf(Range range) {
+  private boolean hasMessage(Range range) {
     // A state that lags behind lacks only new messages, because a removal writes the row.
     SubjectState state = store.subjectRows.lagging(range.subject());
     if (state == null || range.toId() < state.firstId()) {
-      return Place.NOWHERE;
+      return false;
     }
-    if (Math.max(range.fromId(), state.firstId()) <= state.evictedId()) {
-      return Place.ARCHIVE;
-    }
+    boolean isEvicted =
+        range.fromId() <= state.evictedId(); // the archive may be newer than the pass
     boolean hasEveryId = state.stored().messages() == state.lastId() - state.kept().removedId();
-    return hasEveryId || hasRow(state.number(), range) ? Place.STORE : Place.NOWHERE;
+    return isEvicted || hasEveryId || hasRow(state.number(), range);
   }
 
   private boolean hasRow(long number, Range range) {

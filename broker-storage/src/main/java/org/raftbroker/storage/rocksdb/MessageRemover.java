@@ -169,14 +169,21 @@ final class MessageRemover {
   Removal write(WriteBatch batch, Changes changes) throws RocksDBException {
     Removal removal = new Removal(batch);
     removal.logIndex = changes.logIndex();
+    Map<Long, Long> firstStoredIds = new HashMap<>();
     for (RemovedRange run : changes.kept().removed()) {
       removal.remove(run);
+      firstStoredIds.merge(run.subjectNumber(), run.fromId(), Math::min);
     }
     for (ExpiringMessage message : changes.expiredMessages()) {
-      // The expiry index still has the messages that a range has removed.
+      // Skip messages that an earlier entry has removed, which the expiry index still has. This
+      // entry's ranges are no substitute, because their totals may exclude the expired messages.
       SubjectState state =
           message.subject() == null ? null : changes.subjects().get(message.subject());
-      if (!message.isEvictedRange() && state != null && message.id() > state.kept().removedId()) {
+      if (state != null
+          && !message.isEvictedRange()
+          && message.id()
+              >= firstStoredIds.getOrDefault(
+                  message.subjectNumber(), state.kept().removedId() + 1)) {
         removal.expire(message);
       }
     }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -405,8 +406,10 @@ abstract class RocksShardReader implements ShardReader {
           long high = state.lastId() + 1;
           while (low < high) {
             long middle = low + (high - low) / 2;
+            // Skip removed rows whose deletion is deferred, because they differ between replicas.
+            long fromId = Math.max(middle, state.kept().removedId() + 1);
             Row row =
-                store.db.first(store.db.messages, Rows.messageKey(state.number(), middle), end);
+                store.db.first(store.db.messages, Rows.messageKey(state.number(), fromId), end);
             if (row != null && FramePointer.of(row.value()).publishedAtMillis() < timeMillis) {
               low = Rows.number(row.key(), 1) + 1;
             } else {
@@ -607,8 +610,8 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public JournalPosition journalStart() {
-    return read(store -> store.journal.start());
+  public Optional<JournalPosition> fixedJournalStart() {
+    return read(store -> store.journal.fixedStart(store.position));
   }
 
   @Override

@@ -79,7 +79,6 @@ import org.raftbroker.storage.VersionedMap;
  * c                                    the state of the {@link GarbageCollector}
  * g position number id                 size of a frame whose message row is deleted: {@link DeadFrames}
  * z logIndex number fromId             toId of removed messages whose rows remain: {@link MessageRemover}
- * I                                    the position after the last evicted message that has left the journal
  * </pre>
  */
 final class Rows {
@@ -125,7 +124,6 @@ final class Rows {
   static final byte COLLECTOR = 'c';
   static final byte DEAD_FRAME = 'g';
   static final byte DEFERRED = 'z';
-  static final byte CLEANED_HORIZON = 'I';
 
   private static final int GAP_BYTES = 16;
 

@@ -121,7 +121,9 @@ public final class EntryWriter {
     SubjectState state = state(subject);
     long fromId = state.kept().removedId() + 1;
     List<StoredMessage> stored =
-        store.reader().stored(subject, fromId, state.removableId(), Integer.MAX_VALUE);
+        store.reader().stored(subject, fromId, state.removableId(), Integer.MAX_VALUE).stream()
+            .filter(message -> expiredMessages.isEmpty() || !message.isExpiredAt(timeMillis))
+            .toList();
     long bytes = stored.stream().mapToLong(message -> message.frame().length).sum();
     removed.add(
         new Changes.RemovedRange(

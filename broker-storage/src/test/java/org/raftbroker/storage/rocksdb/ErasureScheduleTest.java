@@ -24,7 +24,7 @@ final class ErasureScheduleTest {
 
   @Test
   void spreadsALargeStoreOverAQuarterOfTheDeadline() {
-    schedule.start(0, 1, 10 * GIB);
+    schedule.start(0, 1, 10 * GIB, 1);
 
     schedule.onStep(5 * GIB);
 
@@ -33,19 +33,19 @@ final class ErasureScheduleTest {
   }
 
   @Test
-  void erasesASmallStoreAtTheMinimumRate() {
-    schedule.start(0, 1, 1);
+  void erasesASmallStoreAtItsShareOfTheMinimumRate() {
+    schedule.start(0, 1, 1, 4);
 
     schedule.onStep(ErasureSchedule.MIN_BYTES_PER_SECOND);
 
-    assertThat(schedule.permitsStep(999)).isFalse();
-    assertThat(schedule.permitsStep(1_001)).isTrue();
+    assertThat(schedule.permitsStep(3_999)).isFalse();
+    assertThat(schedule.permitsStep(4_001)).isTrue();
   }
 
   @Test
   void restartRepeatsOnlyAnUnfinishedErasure() {
     schedule.onRemoval(1, 1_000);
-    schedule.start(21_000, 1, GIB);
+    schedule.start(21_000, 1, GIB, 1);
     assertThat(new ErasureSchedule(DEADLINE, schedule.state()).isDue(21_000)).isTrue();
 
     schedule.finish();
@@ -59,7 +59,7 @@ final class ErasureScheduleTest {
     schedule.onRemoval(1, 1_000);
     schedule.onRemoval(2, 21_000);
 
-    schedule.start(21_000, 1, GIB);
+    schedule.start(21_000, 1, GIB, 1);
     schedule.finish();
 
     assertThat(schedule.isDue(41_000)).isTrue();

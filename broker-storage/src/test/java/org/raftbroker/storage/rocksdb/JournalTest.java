@@ -151,20 +151,25 @@ final class JournalTest {
   }
 
   @Test
-  void startsAfterTheLastEvictedMessageEvenAfterARestart() {
+  void keepsItsSizeLimitWithAnArchive() {
     entry(store, 1).openArchive().append(A, BODY).write();
+
     fillNewerPart();
+
+    assertThat(store.reader().journal(START, SubjectPattern.ALL, HashRange.ALL, 99)).isNull();
+    assertThat(store.reader().fixedJournalStart()).isEmpty();
+  }
+
+  @Test
+  void keepsMessagesThatWereEvictedAfterAPassBecameDue() {
+    entry(store, 1).append(A, BODY).write();
     fillNewerPart();
-    JournalPosition first = read(START, 99).ranges().get(0).position();
-    JournalPosition afterEvicted = read(START, 99).ranges().get(14).position();
-    entry(store, 2).markArchived(store.appliedIndex()).evict(B, 13).remove(B).write();
+    entry(store, 2).purge(B, 12).remove(B).write();
+    entry(store, 2).openArchive().evict(A, 1).remove(A).write();
 
     clean();
-    reopen();
 
-    assertThat(store.reader().journal(first, SubjectPattern.ALL, HashRange.ALL, 99)).isNull();
-    assertThat(store.reader().journalStart()).isEqualTo(afterEvicted);
-    assertThat(ranges(read(afterEvicted, 99))).startsWith("orders.b 14-14").hasSize(11);
+    assertThat(ranges(read(START, 99))).startsWith("orders.a 1-1").doesNotContain("orders.b 1-1");
   }
 
   @Test

@@ -203,6 +203,32 @@ final class MessageLogTest {
     assertThat(frames()).isEqualTo(readable()).isEqualTo(6000);
   }
 
+  /** Regression test: the range excluded the message that expired, and the expiry left it alone. */
+  @Test
+  void deletesAMessageThatOneEntryBothExpiresAndRemoves() {
+    entry(store, now).append(ORDERS, body(1000), now + 1).write();
+
+    entry(store, ++now).expire(1).purge(ORDERS, 1).remove(ORDERS).write();
+
+    assertThat(store.reader().stored(ORDERS, 1, MIB)).isEmpty();
+    assertThat(new DeadFrames(store.db).first(0, Long.MAX_VALUE)).isPresent();
+  }
+
+  /** Regression test: the result depended on how far each replica had come with the deletion. */
+  @Test
+  void searchByTimeIgnoresDeferredRows() {
+    int messages = (int) (MessageRemover.MAX_READ_BYTES / MIB) + 1;
+    for (int i = 0; i < messages; i++) {
+      entry(store, ++now).openArchive().append(ORDERS, body(MIB)).write();
+    }
+    entry(store, now).evict(ORDERS, messages).remove(ORDERS).write();
+    long whileDeferred = store.reader().firstIdAtOrAfter(ORDERS, now);
+
+    settle();
+
+    assertThat(store.reader().firstIdAtOrAfter(ORDERS, now)).isEqualTo(whileDeferred);
+  }
+
   @Test
   void removalBeyondTheReadLimitContinuesInTheBackground() {
     int messages = 2 * MessageRemover.MAX_READ_MESSAGES + 1;

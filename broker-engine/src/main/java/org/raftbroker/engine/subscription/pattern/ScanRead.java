@@ -36,15 +36,23 @@ final class ScanRead {
     this.position = from.toBuilder();
   }
 
-  /** Returns the start position of a scan from the given time to the start of the journal. */
+  /**
+   * Returns the start position of a scan from the given time to the start of the journal. If that
+   * start moves, the scan continues to the present, so that the reader does not fall behind again.
+   */
   static ShardPosition since(long timeMillis, JournalReader reader) {
-    long startMillis = reader.journalStart().timeMillis();
     JournalPosition end = reader.journalEnd();
+    long untilMillis =
+        reader.fixedJournalStart().map(start -> start.timeMillis() + 1).orElse(Long.MAX_VALUE);
+    untilMillis = Math.min(untilMillis, end.timeMillis());
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
-    // The journal may start in the current millisecond if it was just created, or if a faulty clock
-    // has frozen the log time. Later entries may then have the same time.
-    return (startMillis < end.timeMillis()
-            ? scan.setUntilMillis(startMillis + 1)
+    // Check whether the journal covers that whole millisecond. It may not if it was just created,
+    // or if a faulty clock has frozen the log time.
+    boolean isCovered =
+        reader.journal(JournalPosition.at(untilMillis), SubjectPattern.ALL, HashRange.ALL, 0)
+            != null;
+    return (isCovered
+            ? scan.setUntilMillis(untilMillis)
             : scan.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex()))
         .build();
   }

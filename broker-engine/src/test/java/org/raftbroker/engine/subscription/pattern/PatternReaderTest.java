@@ -19,6 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -28,6 +29,7 @@ import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 
@@ -109,6 +111,19 @@ final class PatternReaderTest {
     assertThat(names)
         .filteredOn(name -> name.startsWith("orders.0#"))
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
+  }
+
+  @Test
+  void scanEndsWhereTheJournalOfAnUpgradedShardStarts() {
+    leader.publish(Stream.of("orders.b", "orders.a"));
+    fillJournal();
+    leader.shard.writer().propose(Command.raiseLevel(FeatureLevel.supported())).join();
+    leader.publish(Stream.of("orders.b", "orders.a"));
+    fillJournal();
+
+    assertThat(readUpTo(4, 9))
+        .as("by subject, and then in publish order")
+        .containsExactly("orders.a#1", "orders.b#1", "orders.b#2", "orders.a#2");
   }
 
   /**
