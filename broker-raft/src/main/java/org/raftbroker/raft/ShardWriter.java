@@ -1,6 +1,5 @@
 package org.raftbroker.raft;
 
-import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -102,7 +101,7 @@ public final class ShardWriter {
 
   /** Writes a no-op entry. */
   public CompletableFuture<Long> writeEmptyEntry() {
-    return submit(Command.noOp(ByteString.EMPTY));
+    return submit(Command.noOp(0));
   }
 
   /** Returns whether some shard or node of the cluster may still follow an earlier rule. */

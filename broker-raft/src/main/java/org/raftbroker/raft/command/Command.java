@@ -212,9 +212,9 @@ public sealed interface Command {
   }
 
   /** Returns a command that changes nothing at any feature level, and occupies space in the log. */
-  static ClusterCommand noOp(ByteString padding) {
+  static ClusterCommand noOp(int paddingBytes) {
     long noVersion = -1;
-    return replaceClusterMap(noVersion, padding);
+    return replaceClusterMap(noVersion, ByteString.copyFrom(new byte[paddingBytes]));
   }
 
   /**

@@ -1,6 +1,5 @@
 package org.raftbroker.raft.retention;
 
-import com.google.protobuf.ByteString;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -41,7 +40,6 @@ public final class LogRollTask {
   }
 
   private void append(int bytes) throws InterruptedException, ExecutionException, TimeoutException {
-    Command padding = Command.noOp(ByteString.copyFrom(new byte[bytes]));
-    shard.writer().propose(padding).get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    shard.writer().propose(Command.noOp(bytes)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
   }
 }
