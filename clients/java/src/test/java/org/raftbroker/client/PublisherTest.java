@@ -23,7 +23,9 @@ final class PublisherTest {
 
       Thread.currentThread().interrupt();
       try {
-        assertThatThrownBy(publisher::close).hasMessageStartingWith("100 of the publisher's");
+        // If the close interrupts a retry, the error first says that the messages may be stored.
+        assertThatThrownBy(publisher::close)
+            .hasMessageMatching("(.*: )?100 of the publisher's messages failed.*");
       } finally {
         assertThat(Thread.interrupted()).isTrue();
       }
