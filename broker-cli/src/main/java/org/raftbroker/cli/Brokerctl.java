@@ -29,9 +29,12 @@ import org.raftbroker.cli.framework.Terminal;
 import org.raftbroker.cli.groups.ConsumeCommand;
 import org.raftbroker.cli.groups.DeadLettersCommand;
 import org.raftbroker.cli.groups.GroupsCommand;
+import org.raftbroker.cli.messages.AppendCommand;
 import org.raftbroker.cli.messages.BroadcastCommand;
 import org.raftbroker.cli.messages.FetchCommand;
+import org.raftbroker.cli.messages.LastCommand;
 import org.raftbroker.cli.messages.PublishCommand;
+import org.raftbroker.cli.messages.ReadCommand;
 import org.raftbroker.cli.messages.ReserveCommand;
 import org.raftbroker.cli.messages.SubscribeCommand;
 import org.raftbroker.cli.messages.VerifyCommand;
@@ -79,9 +82,12 @@ public final class Brokerctl extends CommandContext {
   private static final List<Class<?>> COMMANDS =
       List.of(
           PublishCommand.class,
+          AppendCommand.class,
           SubscribeCommand.class,
+          ReadCommand.class,
           ConsumeCommand.class,
           FetchCommand.class,
+          LastCommand.class,
           BroadcastCommand.class,
           ReserveCommand.class,
           SubjectsCommand.class,

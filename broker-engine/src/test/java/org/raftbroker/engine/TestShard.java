@@ -14,6 +14,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,6 +55,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.ShardReads;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.apply.IdSkip;
@@ -135,6 +137,9 @@ public final class TestShard
 
   /** Runs on the reading thread after each store read, for example to apply an entry. */
   public volatile Runnable afterRead = () -> {};
+
+  /** Bounds that were read after a read barrier are returned once this future completes. */
+  public volatile CompletableFuture<Boolean> currentBounds = completedFuture(true);
 
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
 
@@ -267,10 +272,19 @@ public final class TestShard
             case "read" -> hangs ? new CompletableFuture<>() : method.invoke(reads, args);
             case "isStoredLocally" -> !hangs && (boolean) method.invoke(reads, args);
             case "subjects" -> isStale ? completedFuture(List.of()) : method.invoke(reads, args);
+            case "bounds" -> bounds(reads, Objects.requireNonNull(args));
             case "readBarrier" -> reads.readBarrier().thenRun(() -> isStale = false);
             default -> method.invoke(reads, args);
           };
         });
+  }
+
+  private CompletableFuture<SubjectBounds> bounds(ShardReads reads, Object[] args) {
+    boolean upToDate = (boolean) args[1];
+    CompletableFuture<SubjectBounds> read = reads.bounds((Subject) args[0], upToDate);
+    return upToDate
+        ? read.thenCompose(bounds -> currentBounds.thenApply(released -> bounds))
+        : read;
   }
 
   private static <T> T proxy(Class<T> type, InvocationHandler handler) {

@@ -24,7 +24,7 @@ public final class FeatureLevel {
    */
   public static final int RECOVERY = 4;
 
-  /** The level of release 1.4, whose journal can cover all messages. */
+  /** The level of release 1.4, which adds atomic appends and a journal of all messages. */
   public static final int STREAMS = 5;
 
   private FeatureLevel() {}

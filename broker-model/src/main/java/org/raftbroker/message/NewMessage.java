@@ -2,20 +2,23 @@ package org.raftbroker.message;
 
 import com.google.protobuf.ByteString;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message that has not been assigned an ID yet.
+ * A message that has not been assigned an ID yet, or an atomic append that starts with this
+ * message. An append has one result, its last ID, so nothing on the way to the log can divide it.
  *
  * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for
  *     no expiration
  * @param idempotency the deduplication key and window, or null for no deduplication
- * @param expectedLastId the expected value of the subject's highest ID, or {@link #ANY_HEAD} for no
- *     precondition
+ * @param expectedLastId the ID after which the subject must have no message, or {@link #ANY_HEAD}
+ *     for no precondition
  * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts
  *     the message
+ * @param rest the other messages of an append, created by {@link #followedBy}; otherwise empty
  */
 public record NewMessage(
     Subject subject,
@@ -24,7 +27,8 @@ public record NewMessage(
     Map<String, String> headers,
     @Nullable Idempotency idempotency,
     long expectedLastId,
-    long deliverAfterMillis) {
+    long deliverAfterMillis,
+    List<NewMessage> rest) {
   public static final long ANY_HEAD = -1;
 
   /** The upper bound on a node's configurable body size limit. */
@@ -42,6 +46,27 @@ public record NewMessage(
         headers.size() <= FEW_HEADERS
             ? Map.copyOf(headers)
             : Collections.unmodifiableMap(new TreeMap<>(headers));
+    rest = List.copyOf(rest);
+  }
+
+  /** Creates a single message. */
+  public NewMessage(
+      Subject subject,
+      ByteString body,
+      int expirationSeconds,
+      Map<String, String> headers,
+      @Nullable Idempotency idempotency,
+      long expectedLastId,
+      long deliverAfterMillis) {
+    this(
+        subject,
+        body,
+        expirationSeconds,
+        headers,
+        idempotency,
+        expectedLastId,
+        deliverAfterMillis,
+        List.of());
   }
 
   /** Creates a message with no precondition and no delivery delay. */
@@ -67,24 +92,86 @@ public record NewMessage(
       chars += header.getKey().length() + header.getValue().length();
     }
     if (idempotency != null) {
-      chars += idempotency.key().length() + 8;
+      chars += idempotency.key().length() + idempotency.expectedLastKey().length() + 8;
     }
-    return body.size() + UTF8_BYTES_PER_CHAR * chars + HEADER_BYTES * headers.size() + 64;
+    int bytes = body.size() + UTF8_BYTES_PER_CHAR * chars + HEADER_BYTES * headers.size() + 64;
+    return rest.isEmpty()
+        ? bytes
+        : bytes + rest.stream().mapToInt(NewMessage::estimatedBytes).sum();
+  }
+
+  /** Returns the number of messages, which is more than one only for an append. */
+  public int count() {
+    return 1 + rest.size();
+  }
+
+  /** Returns the total size of the bodies. */
+  public int bodyBytes() {
+    return rest.isEmpty()
+        ? body.size()
+        : body.size() + rest.stream().mapToInt(NewMessage::bodyBytes).sum();
+  }
+
+  /** Returns the lowest feature level at which a log can contain this message. */
+  public int minLevel() {
+    return rest.isEmpty() && expectedLastKey().isEmpty()
+        ? FeatureLevel.FIRST
+        : FeatureLevel.STREAMS;
+  }
+
+  /** See {@link Idempotency#expectedLastKey}. */
+  public String expectedLastKey() {
+    return idempotency == null ? "" : idempotency.expectedLastKey();
+  }
+
+  /**
+   * Returns an append that starts with this message. The other messages share its subject,
+   * expiration and delay.
+   */
+  public NewMessage followedBy(List<Content> others) {
+    return with(
+        body,
+        idempotency,
+        others.stream()
+            .map(
+                next ->
+                    new NewMessage(
+                        subject,
+                        next.body,
+                        expirationSeconds,
+                        next.headers,
+                        null,
+                        ANY_HEAD,
+                        deliverAfterMillis))
+            .toList());
+  }
+
+  public NewMessage withIdempotency(Idempotency other) {
+    return with(body, other, rest);
+  }
+
+  private NewMessage with(
+      ByteString newBody, @Nullable Idempotency newKey, List<NewMessage> newRest) {
+    return new NewMessage(
+        subject,
+        newBody,
+        expirationSeconds,
+        headers,
+        newKey,
+        expectedLastId,
+        deliverAfterMillis,
+        newRest);
   }
 
   /** Returns a copy of this message whose body does not retain a larger buffer. */
   public NewMessage withCopiedBody() {
-    return new NewMessage(
-        subject,
+    return with(
         ByteString.copyFrom(body.asReadOnlyByteBuffer()),
-        expirationSeconds,
-        headers,
         idempotency,
-        expectedLastId,
-        deliverAfterMillis);
+        rest.isEmpty() ? rest : rest.stream().map(NewMessage::withCopiedBody).toList());
   }
 
-  /** Returns this message without its body, headers and idempotency key. */
+  /** Returns this message without its body, headers, idempotency key and other messages. */
   public NewMessage withoutContent() {
     return new NewMessage(
         subject,
@@ -96,6 +183,18 @@ public record NewMessage(
         deliverAfterMillis);
   }
 
-  /** A publisher-chosen key. Publishes that repeat the key within the window are deduplicated. */
-  public record Idempotency(String key, int windowSeconds) {}
+  /** The part of an append that differs between its messages. */
+  public record Content(ByteString body, Map<String, String> headers) {}
+
+  /**
+   * A publisher-chosen key. Publishes that repeat the key within the window are deduplicated.
+   *
+   * @param expectedLastKey in a chain of conditions, the key of the previous message, which must
+   *     have received the expected last ID; otherwise empty
+   */
+  public record Idempotency(String key, int windowSeconds, String expectedLastKey) {
+    public Idempotency(String key, int windowSeconds) {
+      this(key, windowSeconds, "");
+    }
+  }
 }

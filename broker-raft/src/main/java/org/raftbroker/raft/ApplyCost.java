@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -55,15 +56,17 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
    * Returns whether a submission is so costly that it must be split. The limit includes a margin
    * for senders whose view of the groups is outdated.
    */
-  boolean exceedsLimit(List<Subject> subjects) {
+  boolean exceedsLimit(Command command) {
     int limit = isFinalized.getAsBoolean() ? 2 * budget() : MIXED_VERSION_LIMIT;
-    return subjects.size() > 1 && meter().add(subjects, limit) < subjects.size();
+    List<Subject> subjects = subjects(command);
+    boolean isDivisible = subjects.size() > 1 && command.messageCount() != 1;
+    return isDivisible && meter().add(subjects, limit) < subjects.size();
   }
 
   /** Returns the subjects whose groups a command may update, once per message or subcommand. */
   static List<Subject> subjects(Command command) {
     if (command instanceof AppendBatch batch) {
-      return batch.messages().stream().map(NewMessage::subject).toList();
+      return subjects(batch.messages());
     }
     if (command instanceof CommandBatch batch) {
       return batch.commands().stream().flatMap(one -> subjects(one).stream()).toList();
@@ -74,6 +77,17 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
           .toList();
     }
     return command instanceof SubjectCommand one ? List.of(one.subject()) : List.of();
+  }
+
+  /** Returns the subject of each message, including those within appends. */
+  static List<Subject> subjects(List<NewMessage> messages) {
+    List<Subject> subjects = new ArrayList<>(messages.size());
+    for (NewMessage message : messages) {
+      for (int i = 0; i < message.count(); i++) {
+        subjects.add(message.subject());
+      }
+    }
+    return subjects;
   }
 
   Meter meter() {

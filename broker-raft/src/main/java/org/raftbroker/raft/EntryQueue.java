@@ -207,7 +207,7 @@ final class EntryQueue {
       }
       List<Subject> subjects = ApplyCost.subjects(command);
       ApplyCost.Meter meter = cost.meter();
-      if (meter.add(subjects, cost.budget()) < subjects.size() && cost.exceedsLimit(subjects)) {
+      if (meter.add(subjects, cost.budget()) < subjects.size() && cost.exceedsLimit(command)) {
         each.remove();
         reject(next);
         continue;

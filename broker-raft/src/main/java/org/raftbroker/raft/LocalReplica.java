@@ -99,7 +99,28 @@ public final class LocalReplica implements ShardQueries {
                 BrokerException.reasonOf(why) == Reason.ID_NOT_PUBLISHED
                     ? readBarrier().thenCompose(done -> find(subject, id))
                     : CompletableFuture.failedFuture(why))
+        .exceptionallyCompose(why -> explainSkipped(subject, id, why))
         .thenApply(this::unexpired);
+  }
+
+  /** Fails with the given error, but with a better text if a recovery has skipped the ID. */
+  private CompletableFuture<StoredMessage> explainSkipped(Subject subject, long id, Throwable why) {
+    Reason reason = BrokerException.reasonOf(why);
+    boolean isMissing =
+        reason == Reason.ID_NOT_PUBLISHED
+            || reason == Reason.ID_RESERVED
+            || reason == Reason.MESSAGE_REMOVED;
+    if (!isMissing
+        || reader.ifServed(store -> store.retention().recoveries().isEmpty()).orElse(true)) {
+      return CompletableFuture.failedFuture(why);
+    }
+    return onDisk(subject, () -> SubjectBounds.read(reader, subject).skippedBy(id))
+        .thenCompose(
+            lost ->
+                CompletableFuture.failedFuture(
+                    lost.<Throwable>map(
+                            history -> new BrokerException(reason, history.describe(subject, id)))
+                        .orElse(why)));
   }
 
   /** Returns the message, or fails with the reason why this replica does not have it. */

@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -117,6 +118,12 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
    */
   boolean containsMessageId(long id) {
     return reservedFromId <= id && id <= ids.toId();
+  }
+
+  /** Explains to a client why a skipped ID has no message. */
+  String describe(Subject subject, long id) {
+    return "ID %s of \"%s\" has no message: the disaster recovery at %s skipped the IDs %s to %s"
+        .formatted(id, subject, Instant.ofEpochMilli(untilMillis), ids.fromId(), ids.toId());
   }
 
   boolean containsTime(long publishedAtMillis) {

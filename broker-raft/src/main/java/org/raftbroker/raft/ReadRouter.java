@@ -80,6 +80,11 @@ final class ReadRouter implements ShardReads {
   }
 
   @Override
+  public CompletableFuture<StoredMessage> last(Subject subject) {
+    return new LastMessage(this, subject).read();
+  }
+
+  @Override
   public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return atOwner(subject, owner -> owner.readOwn(subject, fromId, maxBytes, knownHead));

@@ -8,6 +8,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
@@ -156,6 +157,21 @@ public final class ReplicatedShard implements Shard {
   public void requireLevel(int level) {
     BrokerException tooNew = shared.directory.rejection(level);
     if (tooNew != null) {
+      throw tooNew;
+    }
+  }
+
+  @Override
+  public void requireSupport(NewMessage message) {
+    boolean needsLevel = message.minLevel() == FeatureLevel.STREAMS;
+    // A condition works at any level, but waits while the level is being raised. After a restore,
+    // the earlier rule would accept the ID of a lost message.
+    if ((!needsLevel && message.expectedLastId() <= 0)
+        || reader.ifServed(store -> store.level() >= FeatureLevel.STREAMS).orElse(false)) {
+      return;
+    }
+    BrokerException tooNew = shared.directory.rejection(FeatureLevel.STREAMS);
+    if (tooNew != null && (needsLevel || tooNew.reason() != Reason.LEVEL_TOO_LOW)) {
       throw tooNew;
     }
   }

@@ -65,13 +65,19 @@ record Request(
     return command == null ? messages.size() : 1;
   }
 
-  List<Subject> subjects() {
-    if (command != null) {
-      return ApplyCost.subjects(command);
+  /** Adds this request's cost, and returns how many of its {@link #size} parts fit the budget. */
+  int addTo(ApplyCost.Meter meter, int budget) {
+    List<Subject> subjects =
+        command == null ? ApplyCost.subjects(messages) : ApplyCost.subjects(command);
+    int affordable = meter.add(subjects, budget);
+    if (affordable == subjects.size()) {
+      return size();
     }
-    return messages.size() == 1
-        ? List.of(messages.get(0).subject())
-        : messages.stream().map(NewMessage::subject).toList();
+    int parts = 0;
+    while (command == null && affordable >= messages.get(parts).count()) {
+      affordable -= messages.get(parts++).count();
+    }
+    return parts;
   }
 
   /** Returns the name of the tenant that owns the request's first subject. */

@@ -10,7 +10,6 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
-import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 
 /**
@@ -61,9 +60,7 @@ final class RequestQueue {
       isCostly |= lane.maxBatchSize != UNLIMITED;
       while (!lane.requests.isEmpty() && hasRoom(lane.requests.element())) {
         Request next = lane.requests.element();
-        List<Subject> subjects = next.subjects();
-        int affordable = subjects.isEmpty() ? 1 : meter.add(subjects, cost.budget());
-        int fitting = Math.min(affordable, lane.maxBatchSize - size);
+        int fitting = Math.min(next.addTo(meter, cost.budget()), lane.maxBatchSize - size);
         if (fitting < next.size()) {
           isCostly = true;
           if (requests.isEmpty()) {

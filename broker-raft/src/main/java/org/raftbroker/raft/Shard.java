@@ -40,6 +40,13 @@ public interface Shard {
    */
   void requireLevel(int level);
 
+  /**
+   * Verifies that the shard's feature level supports a message. Call it before {@link #publish}.
+   *
+   * @throws BrokerException as {@link #requireLevel} does
+   */
+  void requireSupport(NewMessage message);
+
   /** Returns the tenants that share the shard's resources. */
   default Tenants tenants() {
     return Tenants.NONE;
@@ -54,8 +61,8 @@ public interface Shard {
    *
    * @param messages must not be empty
    * @param fence shared by calls whose order must survive retries, or null
-   * @return one ID per message; a message with a repeated idempotency key gets the ID of the
-   *     original message (see {@link Outcome#isKeyReused})
+   * @return one ID per message, or the last ID of an append; a message with a repeated idempotency
+   *     key gets the ID of the original message (see {@link Outcome#isKeyReused})
    */
   CompletableFuture<Outcome> publish(List<NewMessage> messages, @Nullable PublishFence fence);
 

@@ -1,6 +1,7 @@
 package org.raftbroker.raft;
 
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StoreException;
@@ -19,6 +20,13 @@ public interface ShardReads extends ShardQueries {
    */
   @Override
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
+
+  /**
+   * Reads a subject's last message, linearizably.
+   *
+   * @return the message; fails like {@link #fetch} if there is none, or if it no longer exists
+   */
+  CompletableFuture<StoredMessage> last(Subject subject);
 
   /**
    * Returns a subject's maximum body size in bytes as known to this node, or 0 for no limit. If no

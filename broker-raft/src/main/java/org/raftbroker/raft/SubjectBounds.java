@@ -1,6 +1,7 @@
 package org.raftbroker.raft;
 
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,13 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
         millis > 0 && lost.stream().noneMatch(history -> history.pointMillis() == millis);
     return firstPoint(
         history -> history.containsTime(millis) || (checksId && history.containsMessageId(id)));
+  }
+
+  /** Returns the recovery that skipped an ID, if any. */
+  Optional<LostHistory> skippedBy(long id) {
+    return lost.stream()
+        .filter(history -> history.ids().fromId() <= id && id <= history.ids().toId())
+        .findFirst();
   }
 
   private OptionalLong firstPoint(Predicate<LostHistory> affects) {

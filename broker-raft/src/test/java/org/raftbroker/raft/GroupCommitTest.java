@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -194,6 +196,28 @@ class GroupCommitTest {
       }
       assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 9);
       assertThat(log.appliedSubjects.stream().flatMap(List::stream).limit(100)).contains(ORDERS);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void costlyAppendsAreSeparatedButNeverDivided(boolean senderKnowsGroups) throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      GroupCommit commit =
+          groupCommit(
+              "n1", log, LONG_TIMEOUTS, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
+      NewMessage append =
+          message("a")
+              .followedBy(Collections.nCopies(999, new Content(ByteString.EMPTY, Map.of())));
+
+      Outcome outcome =
+          commit
+              .publish(List.of(message("a"), append, append, message("a")), null)
+              .get(30, TimeUnit.SECONDS);
+
+      assertThat(outcome).isEqualTo(new Outcome(new long[] {1, 1_001, 2_001, 2_002}, new int[0]));
+      assertThat(log.appliedSubjects).hasSize(4);
     }
   }
 

@@ -29,6 +29,7 @@ class LocalReplicaTest {
       List<CompletableFuture<Long>> heads =
           List.of(
               local.fetch(ORDERS, 2).thenApply(StoredMessage::id),
+              replica.shard.reads().last(ORDERS).thenApply(StoredMessage::id),
               local.read(ORDERS, 2, 999, 2).thenApply(MessageRange::completeTo),
               local.bounds(ORDERS, true).thenApply(SubjectBounds::head),
               local.describe(ORDERS).thenApply(known -> requireNonNull(known).state().lastId()),

@@ -38,7 +38,8 @@ public final class Outcome {
   private final int[] keyReused;
 
   /**
-   * @param ids one ID per message, or the last reserved ID; owned by this object from now on
+   * @param ids one ID per message, or the last ID of an append or a reservation; owned by this
+   *     object from now on
    * @param keyReused ascending positions of the messages that were rejected because their
    *     idempotency key was used before with different content; the ID at such a position belongs
    *     to the key's first message. Owned by this object from now on

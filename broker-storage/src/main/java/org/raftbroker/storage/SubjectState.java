@@ -549,6 +549,17 @@ public record SubjectState(
     return retention.highestUsedId(subject, head.id, head.millis);
   }
 
+  /**
+   * Returns the ID below which the subject may have had messages that this state does not record,
+   * because a recovery lost them or retention forgot the subject.
+   */
+  public long lostHistoryEnd(Subject subject, Retention retention) {
+    long usedId = highestUsedId(subject, retention);
+    long skippedId =
+        usedId > head.id ? usedId : kept.gaps.stream().mapToLong(Gap::toId).max().orElse(0);
+    return Math.max(Math.max(skippedId, retention.restoreFloor()), kept.firstId - 1);
+  }
+
   public Hold hold() {
     return tier == null ? Hold.NONE : tier.hold;
   }

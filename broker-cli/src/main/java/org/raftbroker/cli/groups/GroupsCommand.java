@@ -40,7 +40,7 @@ public final class GroupsCommand {
 
   @Command(
       description = {
-        "Creates a group and prints its description.",
+        "Creates a group.",
         "An existing group with the same subjects, ordering and fairness depth is"
             + " left unchanged; see 'groups update'."
       })
@@ -95,7 +95,13 @@ public final class GroupsCommand {
             .setUnordered(unordered)
             .setFairnessDepth(fairnessDepth)
             .setPaused(paused);
-    print(parent.servers().retrying().groups().create(group.name, settings.build(), from));
+    GroupDescription created =
+        Servers.response(
+            parent.servers().retrying().groups().create(group.name, settings.build(), from));
+    parent.print(
+        "group %s consumes %s"
+            .formatted(group.name, String.join(", ", created.getSettings().getSubjectsList())),
+        created);
   }
 
   @Command(

@@ -4,8 +4,6 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.framework.CommandContext;
@@ -16,6 +14,7 @@ import org.raftbroker.cli.framework.Servers;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.proto.PublishRequest;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
@@ -49,19 +48,6 @@ public final class PublishCommand implements Callable<Integer> {
   @Nullable Path file;
 
   @Option(
-      names = "--expires",
-      paramLabel = "DURATION",
-      description =
-          "How long the message stays readable, such as 30s or 7d. Default: no expiration.")
-  @Nullable Duration expires;
-
-  @Option(
-      names = "--header",
-      paramLabel = "KEY=VALUE",
-      description = "A message header. May be repeated.")
-  Map<String, String> headers = Map.of();
-
-  @Option(
       names = "--idempotency-key",
       paramLabel = "KEY",
       description = {
@@ -72,21 +58,7 @@ public final class PublishCommand implements Callable<Integer> {
       })
   @Nullable String key;
 
-  @Option(
-      names = "--expected-last-id",
-      paramLabel = "ID",
-      description =
-          "Publish only if this is the subject's highest ID; 0 requires this to be"
-              + " its first message.")
-  @Nullable Long expectedLastId;
-
-  @Option(
-      names = "--deliver-after",
-      paramLabel = "DURATION",
-      description =
-          "Delay delivery to groups by this duration, such as 5m; at most 366d."
-              + " Subscribers receive the message immediately.")
-  Duration deliverAfter = Duration.ZERO;
+  @Mixin MessageOptions options = new MessageOptions();
 
   @Override
   public Integer call() throws InterruptedException, IOException {
@@ -94,9 +66,9 @@ public final class PublishCommand implements Callable<Integer> {
       throw Failure.usage("specify either BODY or --file");
     }
     if ("-".equals(body)) {
-      if (expectedLastId != null) {
+      if (options.expectedLastId != null) {
         throw Failure.usage(
-            "--expected-last-id applies to a single message; specify BODY or --file, not -");
+            "--expected-last-id applies to a single message; specify BODY or --file, or use 'append'");
       }
       try (Publisher publisher = parent.servers().publishing().publisher().stopOnTimeout()) {
         return new LinePublisher(parent, template(), key).run(publisher);
@@ -113,22 +85,7 @@ public final class PublishCommand implements Callable<Integer> {
   }
 
   private PublishRequest.Builder template() {
-    PublishRequest.Builder template =
-        PublishRequest.newBuilder()
-            .setSubject(subject)
-            .putAllHeaders(headers)
-            .setDeliverAfterMillis(deliverAfter.toMillis());
-    if (expectedLastId != null) {
-      template.setExpectedLastId(expectedLastId);
-    }
-    if (expires != null) {
-      long seconds = expires.plusMillis(999).toSeconds(); // rounded up
-      if (seconds < 1 || seconds > Integer.MAX_VALUE) {
-        throw Failure.usage("--expires must be between 1s and " + Integer.MAX_VALUE + "s");
-      }
-      template.setExpirationSeconds((int) seconds);
-    }
-    return template;
+    return options.request().setSubject(subject).putAllHeaders(options.headers);
   }
 
   private static ByteString read(Path file) {

@@ -97,7 +97,7 @@ public final class SubscribeCommand implements Callable<Integer> {
       throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
     Terminal terminal = parent.terminal;
-    boolean withSubjects = isPattern() && !raw;
+    boolean withSubjects = isPattern(subject) && !raw;
     SubscriptionOptions options =
         SubscriptionOptions.of(subject)
             .startingAt(from)
@@ -125,7 +125,7 @@ public final class SubscribeCommand implements Callable<Integer> {
     }
   }
 
-  private boolean isPattern() {
+  static boolean isPattern(String subject) {
     return Stream.of(subject.split("\\.", -1)).anyMatch(Set.of("*", ">")::contains);
   }
 
@@ -136,7 +136,7 @@ public final class SubscribeCommand implements Callable<Integer> {
     long headId = frame.getProgress().getHeadId();
     if (parent.json()) {
       parent.terminal.line(Json.line(frame));
-    } else if (isPattern()) {
+    } else if (isPattern(subject)) {
       parent.terminal.note(
           "progress: resume with --from " + StartAtConverter.text(frame.getPosition()));
     } else {
@@ -150,6 +150,13 @@ public final class SubscribeCommand implements Callable<Integer> {
     @Override
     public void opened(String node) {
       note("subscribed to " + subject + " at " + node);
+    }
+
+    @Override
+    public void caughtUp() {
+      if (progress) {
+        note("caught up");
+      }
     }
 
     @Override
@@ -185,7 +192,7 @@ public final class SubscribeCommand implements Callable<Integer> {
       if (fromId > 0) {
         return "from id " + fromId;
       }
-      if (isPattern()) {
+      if (isPattern(subject)) {
         return "from its position";
       }
       return from.equals(StartAt.newMessages())

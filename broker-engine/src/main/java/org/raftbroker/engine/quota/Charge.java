@@ -28,9 +28,9 @@ public record Charge(
     BYTES
   }
 
-  /** Returns this charge with one more message of the given size. */
-  public Charge plus(long messageBytes) {
-    return new Charge(scope, owner, limit, messages + 1, bytes + messageBytes);
+  /** Returns this charge with more messages of the given total size. */
+  public Charge plus(long moreMessages, long moreBytes) {
+    return new Charge(scope, owner, limit, messages + moreMessages, bytes + moreBytes);
   }
 
   /** Returns how long the request uses the whole limit. */

@@ -88,6 +88,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   }
 
   @Override
+  public CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound) {
+    return subscribe(subjects.join(subject), start, Subscription.For.READER, outbound);
+  }
+
+  @Override
   public CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound) {
     SubscribedSubject subscribed = subjects.join(subject);
     if (!subscribed.shard().status().servesLocally()) {
@@ -107,7 +112,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         };
     var unused =
         subscribed
-            .resolve(start)
+            .resolve(start, whom == Subscription.For.READER)
             .whenComplete(
                 (resolved, failure) -> {
                   try {
@@ -150,7 +155,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       inPlace.completeExceptionally(rejection);
     } else if (inPlace.complete(subscription)) {
       // Drain in a separate task, so that the future's callbacks run before any message is sent.
-      outbound.executor().execute(subscription::drain);
+      outbound.executor().execute(subscription::start);
     } else {
       subscription.cancel(); // the caller has cancelled the future
     }
@@ -219,7 +224,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         frame,
         Stream.ofNullable(subjects.get(subject))
             .flatMap(SubscribedSubject::subscriptions)
-            .filter(subscription -> !subscription.isPeerSubscription())
+            .filter(Subscription::receivesBroadcasts)
             .map(Subscription::outbound)
             .toList());
   }

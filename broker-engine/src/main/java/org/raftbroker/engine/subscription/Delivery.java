@@ -20,6 +20,12 @@ public interface Delivery extends ApplyListener {
       Subject subject, Start start, boolean progress, Outbound outbound);
 
   /**
+   * Like {@link #subscribe}, but completes the stream after the messages that were acknowledged
+   * before the call, and a progress frame. Delivers no broadcasts.
+   */
+  CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound);
+
+  /**
    * Starts a subscription for another node that has subscribers but no serving replica. It works
    * like {@link #subscribe} with progress, but delivers stored messages only, and ends when this
    * node's own replica stops serving.

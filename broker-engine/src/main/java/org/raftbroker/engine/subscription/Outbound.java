@@ -34,11 +34,18 @@ public interface Outbound {
    */
   boolean sendBroadcast(byte[] frame);
 
-  /** Sends a progress frame: everything up to {@code headId} has been sent. */
-  void sendProgress(long headId);
+  /**
+   * Sends a progress frame: everything up to {@code headId} has been sent.
+   *
+   * @param isCaughtUp see {@code Progress.caught_up}
+   */
+  void sendProgress(long headId, boolean isCaughtUp);
 
-  /** Sends an encoded rollback notice. A transport that may drop broadcasts must override this. */
-  default void sendRollback(byte[] frame) {
+  /**
+   * Sends an encoded progress frame that must not be dropped. A transport that may drop broadcasts
+   * must override this.
+   */
+  default void sendNotice(byte[] frame) {
     sendBroadcast(frame);
   }
 
@@ -46,6 +53,9 @@ public interface Outbound {
    * Flushes the data that was buffered to fill a larger frame. Called after a batch of messages.
    */
   void flush();
+
+  /** Ends the stream of a read that has caught up. Nothing is sent afterwards. */
+  void complete();
 
   /** Ends the stream with an error. Nothing is sent afterwards. */
   void end(BrokerException reason);

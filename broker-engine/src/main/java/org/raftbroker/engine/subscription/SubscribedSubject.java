@@ -227,21 +227,45 @@ final class SubscribedSubject implements Feeds.Receiver {
             });
   }
 
-  /** Resolves a start position to the subscription's first message ID. */
-  CompletableFuture<ResolvedStart> resolve(Start start) {
+  /**
+   * Resolves a start position to the subscription's first message ID.
+   *
+   * @param needsHead whether the result must include the current head, which requires a quorum
+   */
+  CompletableFuture<ResolvedStart> resolve(Start start, boolean needsHead) {
     // An up-to-date replica is required to start at the next new message or at a timestamp.
-    boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
+    boolean upToDate = needsHead || start instanceof Start.New || start instanceof Start.FromTime;
     return shard()
         .reads()
         .bounds(subject, upToDate)
         .thenCompose(
             bounds ->
                 firstId(start, bounds)
-                    .thenApply(id -> new ResolvedStart(id, rollback(start, bounds))));
+                    .thenApply(
+                        id ->
+                            new ResolvedStart(
+                                id, upToDate ? bounds.head() : null, rollback(start, bounds))));
   }
 
-  /** A subscription's first ID, and the rollback notice that precedes its messages, if any. */
-  record ResolvedStart(long firstId, @Nullable RollbackNotice rollback) {}
+  /** Returns the head after a read barrier. It is never inside an append. */
+  CompletableFuture<Long> currentHead() {
+    return shard()
+        .reads()
+        .bounds(subject, true)
+        .thenApply(
+            bounds -> {
+              raiseHead(bounds.head());
+              return bounds.head();
+            });
+  }
+
+  /**
+   * A subscription's first ID, and the rollback notice that precedes its messages, if any.
+   *
+   * @param currentHead see {@link #currentHead}; null if the start did not need a read barrier
+   */
+  record ResolvedStart(
+      long firstId, @Nullable Long currentHead, @Nullable RollbackNotice rollback) {}
 
   record RollbackNotice(long headId, long pointMillis) {}
 

@@ -23,11 +23,10 @@ import org.raftbroker.time.FairLimiter;
  * the rest and reads them again when the transport is ready. The next read is limited to the
  * accepted size. The read size grows again while the transport keeps up.
  *
- * <p>A progress frame is sent only after all messages up to the head have been sent: when the
- * subscription first catches up, and after each call of {@link #progress}. A lagging subscription
- * sends no progress frames, because its messages already show that the stream is alive. A progress
- * frame thus always means what the public API says: no more messages will come up to the reported
- * head.
+ * <p>A subscription has caught up when it passes its target: a head that was read after a read
+ * barrier. Only a reader waits for that barrier, so that other subscriptions work without a quorum.
+ * The other progress frames follow calls of {@link #progress}, once all messages up to the head
+ * have been sent. A lagging subscription sends none, because its messages show that it is alive.
  *
  * <p>All methods run on the transport's executor, unless stated otherwise.
  */
@@ -48,10 +47,22 @@ public final class Subscription {
   enum For {
     CLIENT,
     CLIENT_WITH_PROGRESS,
+    /** A client whose stream ends once it has caught up. */
+    READER,
     /**
      * A peer node. It receives progress frames; broadcasts reach it independently of subscriptions.
      */
     NODE
+  }
+
+  private enum CatchUp {
+    NEEDS_TARGET,
+    AWAITS_TARGET,
+    /** Sends nothing until it has a new target, because it overtook the previous one. */
+    PAUSED,
+    HAS_TARGET,
+    /** Has reported that it caught up, or never will. */
+    DONE
   }
 
   private final SubscribedSubject subject;
@@ -70,6 +81,8 @@ public final class Subscription {
   // filter. Confined to the executor.
   private long fromMillis;
   private long lastSeenId;
+  private CatchUp catchUp;
+  private long targetId;
   private int readBytes;
   private boolean reading;
   private boolean drainScheduled;
@@ -83,16 +96,65 @@ public final class Subscription {
       For whom,
       Outbound outbound,
       DeliveryContext context) {
+    boolean reportsProgress = whom == For.CLIENT_WITH_PROGRESS || whom == For.READER;
     this.subject = subject;
     this.nextId = start.firstId();
-    this.pendingRollback = whom == For.CLIENT_WITH_PROGRESS ? start.rollback() : null;
+    this.pendingRollback = reportsProgress ? start.rollback() : null;
+    Long head = start.currentHead();
+    this.catchUp =
+        !reportsProgress ? CatchUp.DONE : head == null ? CatchUp.NEEDS_TARGET : CatchUp.HAS_TARGET;
+    this.targetId = head == null ? 0 : head;
     this.fromMillis = fromMillis;
     this.whom = whom;
-    this.progressDue = whom != For.CLIENT;
+    this.progressDue = whom == For.NODE;
     this.outbound = outbound;
     this.context = context;
     this.startedAtMillis = context.clock().millis();
     this.readBytes = Math.min(FIRST_READ_BYTES, context.maxReadBytes());
+  }
+
+  /** Starts sending. Also repeats a failed search for the target. */
+  void start() {
+    if (catchUp == CatchUp.NEEDS_TARGET) {
+      findTarget(CatchUp.AWAITS_TARGET);
+    }
+    drain();
+  }
+
+  private void findTarget(CatchUp meanwhile) {
+    catchUp = meanwhile;
+    var unused =
+        subject.currentHead().whenComplete((head, failure) -> onExecutor(() -> onTarget(head)));
+  }
+
+  /** Handles a new head, which is null if the shard could not confirm it. */
+  private void onTarget(@Nullable Long head) {
+    if (head == null) {
+      catchUp = CatchUp.NEEDS_TARGET;
+      progressDue = true;
+    } else if (head < lastSeenId && catchUp != CatchUp.PAUSED) {
+      findTarget(CatchUp.PAUSED); // the last message sent may be inside an append
+    } else {
+      catchUp = CatchUp.HAS_TARGET;
+      targetId = Math.max(head, lastSeenId); // retention may have forgotten the subject
+    }
+    drain();
+  }
+
+  private boolean isAfterTarget(long id) {
+    return catchUp == CatchUp.HAS_TARGET && id > targetId;
+  }
+
+  private void reportCaughtUp() {
+    catchUp = CatchUp.DONE;
+    progressDue = false;
+    outbound.sendProgress(targetId, true);
+    outbound.flush();
+    if (whom != For.READER) {
+      drainLater();
+    } else if (cancel()) {
+      outbound.complete();
+    }
   }
 
   /** Resumes sending once the transport is ready again. */
@@ -103,14 +165,14 @@ public final class Subscription {
 
   /** Sends messages while the transport accepts them. */
   void drain() {
-    if (closed.get() || reading) {
+    if (closed.get() || reading || catchUp == CatchUp.PAUSED) {
       return;
     }
     if (pendingRollback != null) {
       if (!isReady()) {
         return;
       }
-      outbound.sendRollback(
+      outbound.sendNotice(
           MessageFrame.rollback(pendingRollback.headId(), pendingRollback.pointMillis()));
       outbound.flush();
       pendingRollback = null;
@@ -120,7 +182,7 @@ public final class Subscription {
     long head = subject.head();
     Run run = new Run();
     boolean tailEnded = false;
-    while (isReady()) {
+    while (!isAfterTarget(run.next) && isReady()) {
       if (run.isLong()) {
         drainLater();
         break;
@@ -134,17 +196,19 @@ public final class Subscription {
         break;
       }
     }
-    boolean caughtUp = tailEnded && run.next > head;
-    if (caughtUp && progressDue) {
+    boolean isAtHead = tailEnded && run.next > head;
+    if (isAtHead && progressDue) {
       progressDue = false;
       // Also consider the last seen ID, because a message enters the tail cache slightly before the
       // head is raised.
-      outbound.sendProgress(Math.min(run.next - 1, Math.max(lastSeenId, subject.head())));
+      outbound.sendProgress(Math.min(run.next - 1, Math.max(lastSeenId, subject.head())), false);
       run.flushes = true;
     }
     run.end();
     updateLagState(run);
-    if (tailEnded && !caughtUp) {
+    if (isAfterTarget(nextId)) {
+      reportCaughtUp();
+    } else if (tailEnded && !isAtHead) {
       readStore();
     }
   }
@@ -161,9 +225,9 @@ public final class Subscription {
    * requested progress frames.
    */
   void progress() {
-    if (whom != For.CLIENT) {
+    if (whom == For.CLIENT_WITH_PROGRESS || whom == For.NODE) {
       progressDue = true;
-      drain();
+      start();
     }
   }
 
@@ -187,6 +251,10 @@ public final class Subscription {
     }
     subject.remove(this, outbound.executor());
     return true;
+  }
+
+  boolean receivesBroadcasts() {
+    return whom == For.CLIENT || whom == For.CLIENT_WITH_PROGRESS;
   }
 
   boolean wantsProgress() {
@@ -349,9 +417,14 @@ public final class Subscription {
 
     /**
      * Sends a message, or skips it if it precedes the start time or has expired; returns false if
-     * there is not enough memory to send it.
+     * there is not enough memory to send it, or if the subscription must first report that it has
+     * caught up.
      */
     boolean take(StoredMessage message) {
+      if (catchUp == CatchUp.PAUSED || isAfterTarget(message.id())) {
+        next = message.id();
+        return false;
+      }
       if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
         fromMillis = 0; // log time never decreases
       }

@@ -29,8 +29,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.engine.subscription.ReceivingClient.Progressed;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
@@ -124,6 +126,69 @@ final class CursorDeliveryTest {
 
     ReceivingClient.awaitUntil(() -> client.lastId() == 20);
     assertThat(client.ids()).isEqualTo(ids(1, 20));
+  }
+
+  @Test
+  void readEndsAtTheHeadOfItsStartEvenIfThatIdIsReserved() {
+    publish(ORDERS, 3);
+    replica.apply(Command.reserveIds(ORDERS, 2));
+    var reader = new ReceivingClient(loop, 1).read(delivery, ORDERS, new Start.Earliest());
+    publish(ORDERS, 3);
+
+    reader.allow(ReceivingClient.ALL);
+
+    reader.awaitComplete();
+    assertThat(reader.ids()).containsExactly(1, 2, 3);
+    assertThat(reader.progress())
+        .isEqualTo(reader.caughtUp())
+        .containsExactly(new Progressed(5, 3, 3));
+    assertThat(delivery.subscribedSubjects()).isZero();
+  }
+
+  @Test
+  void readIgnoresBroadcastsAndNeedsAQuorum() {
+    publish(ORDERS, 3);
+    new ReceivingClient(loop, 2).read(delivery, ORDERS, new Start.FromId(9)).awaitComplete();
+    var reader =
+        ReceivingClient.fast(loop).withoutRoomFor(2).read(delivery, ORDERS, new Start.Earliest());
+    assertThat(delivery.broadcast(ORDERS, new byte[0]).join()).isZero();
+    reader.cancel();
+
+    replica.loseMajority();
+
+    assertThat(reasonOf(delivery.read(ORDERS, new Start.Earliest(), reader)))
+        .isEqualTo(Reason.NO_QUORUM);
+  }
+
+  @Test
+  void subscriptionWithoutAQuorumDeliversButDoesNotSayThatItHasCaughtUp() {
+    publish(ORDERS, 3);
+    replica.loseMajority();
+
+    var client = ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest(), true);
+
+    ReceivingClient.awaitUntil(() -> !client.progress().isEmpty());
+    assertThat(client.ids()).containsExactly(1, 2, 3);
+    assertThat(client.caughtUp()).isEmpty();
+  }
+
+  @Test
+  void subscriptionThatOvertakesItsTargetCatchesUpAfterTheAppend() {
+    publish(ORDERS, 1);
+    CompletableFuture<Boolean> overtaken = new CompletableFuture<>();
+    replica.currentBounds = overtaken;
+    var client =
+        new ReceivingClient(loop, 3).subscribe(delivery, ORDERS, new Start.Earliest(), true);
+    ReceivingClient.awaitUntil(() -> overtaken.getNumberOfDependents() > 0);
+    var rest = Collections.nCopies(3, new Content(ByteString.EMPTY, Map.of()));
+    replica.shard.publish(List.of(message(ORDERS, 0).followedBy(rest))).join();
+    client.awaitReceived(3);
+
+    overtaken.complete(true);
+    client.allow(ReceivingClient.ALL);
+
+    ReceivingClient.awaitUntil(() -> !client.caughtUp().isEmpty());
+    assertThat(client.caughtUp()).containsExactly(new Progressed(5, 5, 5));
   }
 
   @Test

@@ -36,10 +36,12 @@ public final class ReceivingClient implements Outbound {
   private @Nullable Runnable atFirstFlush;
   private final List<byte[]> broadcasts = new ArrayList<>();
   private final List<Progressed> progress = new ArrayList<>();
+  private final List<Progressed> caughtUp = new ArrayList<>();
 
   // Used only to wait for progress.
   private volatile int receivedSoFar;
   private volatile long lastId;
+  private volatile boolean isComplete;
 
   /**
    * A progress frame.
@@ -83,6 +85,20 @@ public final class ReceivingClient implements Outbound {
       Delivery delivery, Subject subject, Start start, boolean progress) {
     subscription = delivery.subscribe(subject, start, progress, this).join();
     return this;
+  }
+
+  ReceivingClient read(Delivery delivery, Subject subject, Start start) {
+    subscription = delivery.read(subject, start, this).join();
+    return this;
+  }
+
+  void awaitComplete() {
+    awaitUntil(() -> isComplete);
+  }
+
+  /** Returns the progress frames which say that the stream has caught up. */
+  List<Progressed> caughtUp() {
+    return loop.call(() -> List.copyOf(caughtUp));
   }
 
   /** Allows {@code count} more messages, and reports that the transport is ready, like gRPC. */
@@ -203,10 +219,20 @@ public final class ReceivingClient implements Outbound {
   }
 
   @Override
-  public void sendProgress(long headId) {
+  public void sendProgress(long headId, boolean isCaughtUp) {
     checkOpen();
     progress.add(new Progressed(headId, received, received == 0 ? 0 : ids[received - 1]));
+    if (isCaughtUp) {
+      caughtUp.add(progress.get(progress.size() - 1));
+    }
     unflushed++;
+  }
+
+  @Override
+  public void complete() {
+    checkOpen();
+    over = true;
+    isComplete = true;
   }
 
   @Override

@@ -21,6 +21,9 @@ final class ContentHash {
    */
   private static final Set<String> TRACE_HEADERS = Set.of("traceparent", "tracestate", "baggage");
 
+  /** Separates the messages of an append. No part has this length. */
+  private static final int NEXT_MESSAGE = -1;
+
   private final CRC32 high = new CRC32();
   private final CRC32C low = new CRC32C();
 
@@ -29,17 +32,25 @@ final class ContentHash {
   static long of(NewMessage message) {
     ContentHash hash = new ContentHash();
     hash.add(message.expirationSeconds());
-    hash.add(message.body());
+    hash.addContent(message);
+    for (NewMessage next : message.rest()) {
+      hash.add(NEXT_MESSAGE);
+      hash.addContent(next);
+    }
+    return hash.high.getValue() << 32 | hash.low.getValue();
+  }
+
+  private void addContent(NewMessage message) {
+    add(message.body());
     if (!message.headers().isEmpty()) {
       Map<String, String> headers = new TreeMap<>(message.headers());
       headers.keySet().removeAll(TRACE_HEADERS);
       headers.forEach(
           (name, value) -> {
-            hash.add(ByteString.copyFromUtf8(name));
-            hash.add(ByteString.copyFromUtf8(value));
+            add(ByteString.copyFromUtf8(name));
+            add(ByteString.copyFromUtf8(value));
           });
     }
-    return hash.high.getValue() << 32 | hash.low.getValue();
   }
 
   /**

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -66,20 +67,60 @@ final class PublishRules {
     return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
   }
 
-  /** Returns the message's ID, or {@link Outcome#unexpected}. */
+  /** Stores a message or a whole append. Returns the last ID, or {@link Outcome#unexpected}. */
   private long append(NewMessage message) {
-    Subject subject = message.subject();
-    if (message.expectedLastId() != NewMessage.ANY_HEAD) {
-      SubjectState known = edits.known(subject);
-      long head = known == null ? 0 : known.lastId();
-      boolean isFirst =
-          message.expectedLastId() == 0
-              && known != null
-              && (known.isUnused() || head == edits.backlog.state().idFloor());
-      if (head != message.expectedLastId() && !isFirst) {
-        return Outcome.unexpected(head);
-      }
+    OptionalLong conflict =
+        message.expectedLastId() == NewMessage.ANY_HEAD ? OptionalLong.empty() : conflict(message);
+    if (conflict.isPresent()) {
+      return Outcome.unexpected(conflict.getAsLong());
     }
+    long id = store(message);
+    for (NewMessage next : message.rest()) {
+      id = store(next);
+    }
+    return id;
+  }
+
+  /** Returns the subject's last ID if a message's condition does not hold. */
+  private OptionalLong conflict(NewMessage message) {
+    Subject subject = message.subject();
+    long expectedId = message.expectedLastId();
+    SubjectState state = edits.known(subject);
+    if (state == null) {
+      return expectedId == 0 ? OptionalLong.empty() : OptionalLong.of(0);
+    }
+    long idFloor = edits.backlog.state().idFloor();
+    if (edits.follows(LegacyRule.RESERVED_IDS_CONFLICT)) {
+      boolean isFirst = expectedId == 0 && (state.isUnused() || state.lastId() == idFloor);
+      return isFirst || expectedId == state.lastId()
+          ? OptionalLong.empty()
+          : OptionalLong.of(state.lastId());
+    }
+    long lostEnd = Math.max(idFloor, state.lostHistoryEnd(subject, edits.retention));
+    boolean isReservedId =
+        Math.max(lostEnd, state.head().messageId()) <= expectedId && expectedId <= state.lastId();
+    if ((expectedId == state.head().messageId() || isReservedId)
+        && followsItsPredecessor(message)) {
+      return OptionalLong.empty();
+    }
+    if (expectedId == state.lastId() && lostEnd > expectedId && !state.isDeleted()) {
+      // Skip the recovery's IDs now. Otherwise, a writer that expects the head would never succeed.
+      beforeNextId(subject);
+    }
+    return OptionalLong.of(state.head().messageId());
+  }
+
+  /** Returns false if the message is part of a chain, and a rival has taken the expected ID. */
+  private boolean followsItsPredecessor(NewMessage message) {
+    if (message.expectedLastKey().isEmpty()) {
+      return true;
+    }
+    KeyState predecessor = key(new KeyName(message.subject(), message.expectedLastKey()));
+    return predecessor != null && predecessor.id() == message.expectedLastId();
+  }
+
+  private long store(NewMessage message) {
+    Subject subject = message.subject();
     SubjectState state = beforeNextId(subject);
     SubjectSettings settings = edits.retention.limits(subject, edits.settings(subject));
     long id = Math.incrementExact(state.lastId());

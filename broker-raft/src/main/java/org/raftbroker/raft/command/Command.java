@@ -36,7 +36,7 @@ public sealed interface Command {
     return OVERHEAD_BYTES;
   }
 
-  /** Returns the number of messages that the command publishes. */
+  /** Returns the number of messages that the command publishes. An append counts as one. */
   default int messageCount() {
     return 0;
   }
@@ -88,6 +88,11 @@ public sealed interface Command {
     @Override
     public int messageCount() {
       return messages.size();
+    }
+
+    @Override
+    public int minLevel() {
+      return messages.stream().mapToInt(NewMessage::minLevel).max().orElse(FeatureLevel.FIRST);
     }
 
     @Override

@@ -17,6 +17,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -422,21 +423,36 @@ public final class CommandCodec {
     }
     Idempotency idempotency = message.idempotency();
     if (idempotency != null) {
-      proto.setIdempotencyKey(idempotency.key()).setIdempotencySeconds(idempotency.windowSeconds());
+      proto
+          .setIdempotencyKey(idempotency.key())
+          .setIdempotencySeconds(idempotency.windowSeconds())
+          .setExpectedLastKey(idempotency.expectedLastKey());
+    }
+    for (NewMessage next : message.rest()) {
+      proto.addRestBuilder().setBody(next.body()).putAllHeaders(next.headers());
     }
     return proto.build();
   }
 
   private static NewMessage message(LogMessage proto, Map<String, Subject> subjects) {
     String key = proto.getIdempotencyKey();
-    return new NewMessage(
-        subject(proto.getSubject(), subjects),
-        proto.getBody(),
-        proto.getExpirationSeconds(),
-        proto.getHeadersCount() == 0 ? Map.of() : proto.getHeadersMap(),
-        key.isEmpty() ? null : new Idempotency(key, proto.getIdempotencySeconds()),
-        proto.hasExpectedLastId() ? proto.getExpectedLastId() : NewMessage.ANY_HEAD,
-        proto.getDeliverAfterMillis());
+    NewMessage first =
+        new NewMessage(
+            subject(proto.getSubject(), subjects),
+            proto.getBody(),
+            proto.getExpirationSeconds(),
+            proto.getHeadersCount() == 0 ? Map.of() : proto.getHeadersMap(),
+            key.isEmpty()
+                ? null
+                : new Idempotency(key, proto.getIdempotencySeconds(), proto.getExpectedLastKey()),
+            proto.hasExpectedLastId() ? proto.getExpectedLastId() : NewMessage.ANY_HEAD,
+            proto.getDeliverAfterMillis());
+    return proto.getRestCount() == 0
+        ? first
+        : first.followedBy(
+            proto.getRestList().stream()
+                .map(next -> new Content(known(next).getBody(), next.getHeadersMap()))
+                .toList());
   }
 
   private static LogOutcome toProto(Outcome outcome) {

@@ -27,7 +27,9 @@ public enum LegacyRule {
    * Clearing a cursor's timers also discards the entry's changes to the failure reasons of lower
    * IDs.
    */
-  STALE_FAILURE_REASONS(FeatureLevel.RECOVERY);
+  STALE_FAILURE_REASONS(FeatureLevel.RECOVERY),
+  /** A conditional publish must name the subject's highest ID, even if that ID is reserved. */
+  RESERVED_IDS_CONFLICT(FeatureLevel.STREAMS);
 
   private final int endLevel;
 

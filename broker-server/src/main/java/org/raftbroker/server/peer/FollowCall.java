@@ -238,11 +238,16 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     }
 
     @Override
-    public void sendProgress(long headId) {
+    public void sendProgress(long headId, boolean isCaughtUp) {
       flush();
       if (!closed) {
         call.sendMessage(FollowResponse.newBuilder().setKey(key).setHead(headId).build());
       }
+    }
+
+    @Override
+    public void complete() {
+      throw new IllegalStateException("a peer subscription has no end");
     }
 
     @Override

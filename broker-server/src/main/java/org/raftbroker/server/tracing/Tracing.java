@@ -130,7 +130,7 @@ public final class Tracing implements MessageTracer, AutoCloseable {
             (outcome.isKeyReused(i) ? Reason.IDEMPOTENCY_KEY_REUSED : Reason.UNEXPECTED_LAST_ID)
                 .name());
       } else {
-        whole.setAttribute(MESSAGE_ID, Long.toString(outcome.id(i)));
+        whole.setAttribute(MESSAGE_ID, Long.toString(outcome.id(i) - message.rest().size()));
       }
       commit.end(nowEpochNanos, TimeUnit.NANOSECONDS);
       whole.end(nowEpochNanos, TimeUnit.NANOSECONDS);

@@ -26,6 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.raftbroker.proto.Append;
+import org.raftbroker.proto.AppendMessage;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
@@ -116,6 +118,35 @@ final class RejectionsTest {
             ""),
         bad("Subscribe", subscribe("$x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
         invalid("SubscribeBatches", subscribe(""), "SUBJECT_INVALID", "subject"),
+        // Invalid appends.
+        invalid("Publish", append("a b", 2, 0).build(), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", append("a", 0, 0).build(), "BATCH_INVALID", "append.messages"),
+        invalid("Publish", append("a", 1_001, 0).build(), "BATCH_INVALID", "append.messages"),
+        invalid("Publish", append("a", 2, 0).setSubject("a").build(), "MALFORMED_REQUEST", ""),
+        invalid("Publish", append("a", 2, 0).putHeaders("k", "v").build(), "MALFORMED_REQUEST", ""),
+        invalid(
+            "Publish",
+            append("a", 2, 0).setBody(ByteString.copyFromUtf8("b")).build(),
+            "MALFORMED_REQUEST",
+            ""),
+        invalid(
+            "Publish",
+            append("a", 1, 0)
+                .mergeAppend(
+                    Append.newBuilder()
+                        .addMessages(AppendMessage.newBuilder().putHeaders("", "v"))
+                        .build())
+                .build(),
+            "HEADERS_INVALID",
+            "headers"),
+        invalid("Broadcast", append("a", 2, 0).build(), "MALFORMED_REQUEST", ""),
+        bad(
+            "Publish",
+            append("a", 2, 2 << 20).build(),
+            Code.RESOURCE_EXHAUSTED,
+            "BODY_TOO_LARGE",
+            null),
+        invalid("Fetch", fetch("a", 1).toBuilder().setLast(true).build(), "ID_INVALID", "id"),
         // Other invalid message fields.
         invalid(
             "Publish",
@@ -377,5 +408,15 @@ final class RejectionsTest {
 
   private static ByteString zeros(int count) {
     return ByteString.copyFrom(new byte[count]);
+  }
+
+  private static PublishRequest.Builder append(String subject, int count, int bodyBytes) {
+    var message =
+        AppendMessage.newBuilder().setBody(ByteString.copyFrom(new byte[bodyBytes])).build();
+    return PublishRequest.newBuilder()
+        .setAppend(
+            Append.newBuilder()
+                .setSubject(subject)
+                .addAllMessages(Collections.nCopies(count, message)));
   }
 }

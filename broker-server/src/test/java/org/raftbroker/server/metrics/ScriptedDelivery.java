@@ -26,6 +26,11 @@ record ScriptedDelivery(int subscriptions, Lag lag) implements Delivery {
   }
 
   @Override
+  public CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound) {
+    throw new UnsupportedOperationException("metrics only count");
+  }
+
+  @Override
   public CompletableFuture<Integer> broadcast(Subject subject, byte[] frame) {
     throw new UnsupportedOperationException("metrics only count");
   }

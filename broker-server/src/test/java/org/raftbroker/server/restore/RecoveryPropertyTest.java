@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -35,8 +36,10 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -50,7 +53,9 @@ import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
@@ -66,6 +71,12 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 final class RecoveryPropertyTest {
   private static final List<Subject> STAGES =
       List.of(in(0, "orders"), in(1, "invoices"), in(0, "receipts"));
+
+  /** Receives conditional appends, which no worker handles. */
+  private static final Subject EVENTS = in(1, "events");
+
+  private static final int APPEND_MESSAGES = 3;
+
   private static final Group WORKERS =
       new Group(
           "workers",
@@ -140,6 +151,7 @@ final class RecoveryPropertyTest {
     private final List<String> story = new ArrayList<>();
     private final List<Moment> moments = new ArrayList<>();
     private final List<Message> published = new ArrayList<>();
+    private final List<Long> appendedIds = new ArrayList<>(); // the last ID of each append
     private final Set<Message> skipped = new HashSet<>();
     private final AtomicLong nowMillis = new AtomicLong(1_800_000_000_000L);
     private final Path foreignBackup = newPath();
@@ -213,6 +225,11 @@ final class RecoveryPropertyTest {
       int steps = random.nextInt(8, 20);
       for (int i = 0; i < steps; i++) {
         publish(STAGES.get(0), null);
+        appendedIds.add(appendEvents(lastEventId()).id(0));
+        assertThat(appendedIds)
+            .as("the last IDs of the appends")
+            .allMatch(id -> id > 0)
+            .doesNotHaveDuplicates();
         for (Message job : List.copyOf(history)) {
           if (STAGES.indexOf(job.subject) < 2 && !isSettled(job)) {
             if (random.nextInt(5) == 0) {
@@ -267,6 +284,31 @@ final class RecoveryPropertyTest {
           .isEmpty();
       published.add(message);
       history.add(message);
+    }
+
+    private Outcome appendEvents(long expectedLastId) {
+      var rest = Collections.nCopies(APPEND_MESSAGES - 1, new Content(ByteString.EMPTY, Map.of()));
+      var first = new NewMessage(EVENTS, ByteString.EMPTY, 0, Map.of(), null, expectedLastId, 0);
+      return node.of(EVENTS).shard.publish(List.of(first.followedBy(rest))).join();
+    }
+
+    private long lastEventId() {
+      SubjectState state = node.of(EVENTS).store().reader().subject(EVENTS);
+      return state == null ? 0 : state.head().messageId();
+    }
+
+    /** Checks that the stream ends between appends, and that a writer notices a lost append. */
+    private void checkAppends() {
+      node.of(EVENTS).apply(Command.raiseLevel(FeatureLevel.supported()));
+      long lastId = lastEventId();
+      assertThat(lastId == 0 || appendedIds.contains(lastId))
+          .as("%s ends an append", lastId)
+          .isTrue();
+      for (long lostId : appendedIds.stream().filter(id -> id > lastId).toList()) {
+        assertThat(appendEvents(lostId).unexpectedHead(0))
+            .as("the conflict after %s", lostId)
+            .hasValue(lastId);
+      }
     }
 
     private ShardReader reader(Message message) {
@@ -510,6 +552,7 @@ final class RecoveryPropertyTest {
     private List<Message> check() throws InterruptedException {
       idle();
       assertThat(node.history.condition()).isEmpty();
+      checkAppends();
       List<Message> lost = new ArrayList<>();
       for (Message message : history) {
         if (isSettled(message) && !skipped.contains(message)) {
@@ -533,6 +576,7 @@ final class RecoveryPropertyTest {
       }
       assertThat(
               node.lost().stream()
+                  .filter(range -> !range.subject().equals(EVENTS))
                   .flatMap(
                       range ->
                           LongStream.rangeClosed(range.fromId(), range.toId())

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -24,7 +25,9 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.AppendMessage;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
@@ -158,13 +161,42 @@ public final class BrokerClient implements AutoCloseable {
    * caller does not wait for the futures. Blocks while too many messages are pending; see {@link
    * Publisher#publish(PublishRequest)}.
    *
-   * @return a future for the message ID. If the request's {@code expected_last_id} is not the
-   *     subject's highest ID, the future fails with {@code UNEXPECTED_LAST_ID}, and {@link
-   *     BrokerClientException#lastId} returns the actual ID
+   * @return a future for the message ID. For an {@code append}, it is the last ID. If the subject
+   *     has a message after the request's {@code expected_last_id}, the future fails with {@code
+   *     UNEXPECTED_LAST_ID}, and {@link BrokerClientException#lastId} returns the last message's ID
    * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) {
     return ownPublisher.publish(message, times);
+  }
+
+  /**
+   * Publishes 1 to 1,000 messages atomically: all get consecutive IDs, or none is stored. For
+   * headers and other options, set the {@code append} of a {@link #publish(PublishRequest)
+   * request}.
+   *
+   * @return a future for the last of the IDs
+   */
+  public CompletableFuture<Long> append(String subject, List<ByteString> bodies) {
+    return publish(appendRequest(subject, bodies).build());
+  }
+
+  /**
+   * Appends like {@link #append(String, List)}, unless the subject has a message after the given
+   * ID. The future then fails with {@code UNEXPECTED_LAST_ID}.
+   *
+   * @param expectedLastId the ID of the last message that the caller has read; 0 if there is none
+   */
+  public CompletableFuture<Long> append(
+      String subject, long expectedLastId, List<ByteString> bodies) {
+    return publish(appendRequest(subject, bodies).setExpectedLastId(expectedLastId).build());
+  }
+
+  private static PublishRequest.Builder appendRequest(String subject, List<ByteString> bodies) {
+    PublishRequest.Builder request = PublishRequest.newBuilder();
+    request.getAppendBuilder().setSubject(subject);
+    bodies.forEach(body -> request.getAppendBuilder().addMessagesBuilder().setBody(body));
+    return request;
   }
 
   /** Returns a publisher with its own stream. The caller must close it. */
@@ -185,6 +217,37 @@ public final class BrokerClient implements AutoCloseable {
     return call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS);
   }
 
+  /**
+   * Reads a subject's last message, linearizably. The result is empty if the subject has no
+   * message, or if the last one has expired or was removed.
+   */
+  public CompletableFuture<Optional<MessageResponse>> last(String subject) {
+    FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setLast(true).build();
+    return UnaryCall.orEmpty(call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS));
+  }
+
+  /** Reads from the earliest message; see {@link #read(String, StartAt)}. */
+  public Stream<MessageResponse> read(String subject) throws InterruptedException {
+    return read(subject, StartAt.earliest());
+  }
+
+  /**
+   * Reads a subject or a pattern to its end. The stream includes every message that was
+   * acknowledged before this call, and never ends inside an append. It survives node failures like
+   * a {@link Subscription}, and throws {@link BrokerClientException} like one. Close the stream
+   * unless it is read completely.
+   */
+  public Stream<MessageResponse> read(String subject, StartAt start) throws InterruptedException {
+    var options =
+        SubscriptionOptions.of(subject)
+            .startingAt(start)
+            .withProgress()
+            .resumingFor(times.retryFor());
+    Subscription subscription = new Subscription(nodes, options, times, true);
+    subscription.open();
+    return subscription.messages();
+  }
+
   /** Subscribes with default options; see {@link #subscribe(SubscriptionOptions)}. */
   public Subscription subscribe(String subject, StartAt start) throws InterruptedException {
     return subscribe(SubscriptionOptions.of(subject).startingAt(start));
@@ -198,7 +261,7 @@ public final class BrokerClient implements AutoCloseable {
    *     timeout
    */
   public Subscription subscribe(SubscriptionOptions options) throws InterruptedException {
-    Subscription subscription = new Subscription(nodes, options, times);
+    Subscription subscription = new Subscription(nodes, options, times, false);
     subscription.open();
     return subscription;
   }
@@ -424,8 +487,15 @@ public final class BrokerClient implements AutoCloseable {
           message -> {
             Map<String, String> headers = new HashMap<>();
             injector.accept(headers);
-            headers.putAll(message.getHeadersMap());
-            return message.toBuilder().putAllHeaders(headers).build();
+            PublishRequest.Builder copy = message.toBuilder();
+            if (!message.hasAppend()) {
+              return copy.putAllHeaders(headers).putAllHeaders(message.getHeadersMap()).build();
+            }
+            for (AppendMessage.Builder each : copy.getAppendBuilder().getMessagesBuilderList()) {
+              Map<String, String> own = Map.copyOf(each.getHeadersMap());
+              each.putAllHeaders(headers).putAllHeaders(own);
+            }
+            return copy.build();
           };
       return this;
     }

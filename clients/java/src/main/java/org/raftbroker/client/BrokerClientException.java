@@ -131,6 +131,11 @@ public final class BrokerClientException extends RuntimeException {
         last.node + ": " + text, Code.RESOURCE_EXHAUSTED, last.node, text, null, last);
   }
 
+  static BrokerClientException cannotRead(String node) {
+    String text = "this node cannot end a read, because it is older than 1.4; upgrade it";
+    return of(Status.UNIMPLEMENTED.withDescription(text).asRuntimeException(), node);
+  }
+
   static BrokerClientException cancelled(String description, String node) {
     return of(Status.CANCELLED.withDescription(description).asRuntimeException(), node);
   }
@@ -169,7 +174,7 @@ public final class BrokerClientException extends RuntimeException {
     return retryAfter;
   }
 
-  /** Returns the subject's highest ID if the reason is {@code UNEXPECTED_LAST_ID}. */
+  /** Returns the ID of the subject's last message if the reason is {@code UNEXPECTED_LAST_ID}. */
   public OptionalLong lastId() {
     return lastId == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(lastId));
   }

@@ -5,9 +5,14 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.PublishRequest;
 
-/** A message that is awaiting its result. */
+/** A message or an append that is awaiting its result. */
 final class PendingPublish {
   private static final int STALLED_FRACTION = 6;
+
+  /**
+   * A surcharge per message of an append, because nodes also limit a frame's number of elements.
+   */
+  private static final int APPENDED_BYTES = 8;
 
   final PublishRequest request;
   final long callOrder;
@@ -30,12 +35,16 @@ final class PendingPublish {
     this.times = times;
   }
 
+  static String subjectOf(PublishRequest request) {
+    return request.hasAppend() ? request.getAppend().getSubject() : request.getSubject();
+  }
+
   String subject() {
-    return request.getSubject();
+    return subjectOf(request);
   }
 
   int bytes() {
-    return request.getSerializedSize();
+    return request.getSerializedSize() + APPENDED_BYTES * request.getAppend().getMessagesCount();
   }
 
   /**

@@ -123,13 +123,14 @@ public final class Publisher implements AutoCloseable {
     CompletableFuture<Long> id = failures.new Receipt();
     id.completeExceptionally(
         BrokerClientException.withPrefix(
-            "not published to " + request.getSubject(), BrokerClientException.cancelled(why, "")));
+            "not published to " + PendingPublish.subjectOf(request),
+            BrokerClientException.cancelled(why, "")));
     return id;
   }
 
   private synchronized CompletableFuture<Long> enqueue(
       PublishRequest request, long startNanos, Timeouts within) throws InterruptedException {
-    String subject = request.getSubject();
+    String subject = PendingPublish.subjectOf(request);
     long shedNanos = startNanos;
     // A subject's own messages count twice, so that a stalled subject leaves room for the others.
     while (!closed && pendingBytes + bytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {

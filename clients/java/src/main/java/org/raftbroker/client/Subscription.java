@@ -5,6 +5,7 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
@@ -27,19 +28,22 @@ public final class Subscription implements AutoCloseable {
   private final Nodes nodes;
   private final SubscriptionOptions options;
   private final Timeouts times;
+  private final boolean endsAtHead;
   private long nextId;
   private ByteString position = ByteString.EMPTY;
   // See SubscribeRequest.last_received_millis.
   private long lastReceivedMillis;
   private String node = "";
   private boolean hasJustResumed;
+  private boolean hasCaughtUp;
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
 
-  Subscription(Nodes nodes, SubscriptionOptions options, Timeouts times) {
+  Subscription(Nodes nodes, SubscriptionOptions options, Timeouts times, boolean endsAtHead) {
     this.nodes = nodes;
     this.options = options;
     this.times = times;
+    this.endsAtHead = endsAtHead;
   }
 
   /**
@@ -79,6 +83,10 @@ public final class Subscription implements AutoCloseable {
         }
         hasJustResumed = false;
         advance(frame);
+        if (frame.getProgress().getCaughtUp() && !hasCaughtUp) {
+          hasCaughtUp = true;
+          options.listener().caughtUp();
+        }
         if (frame.getProgress().hasRollback()) {
           lastReceivedMillis = frame.getProgress().getRollback().getRecoveryPointMillis();
           options
@@ -90,6 +98,34 @@ public final class Subscription implements AutoCloseable {
       } catch (StatusRuntimeException e) {
         resume(e);
       }
+    }
+  }
+
+  /** Returns the messages of a subscription that ends at the head and has progress frames. */
+  Stream<MessageResponse> messages() {
+    // The first frame is a placeholder, so that nothing is read before the caller asks for it.
+    return Stream.iterate(
+            MessageResponse.getDefaultInstance(),
+            frame -> !frame.hasProgress(),
+            previous -> nextUntilCaughtUp())
+        .skip(1)
+        .onClose(this::close);
+  }
+
+  private MessageResponse nextUntilCaughtUp() {
+    try {
+      MessageResponse frame = next();
+      if (frame.hasProgress()) {
+        close();
+        if (!hasCaughtUp) {
+          throw BrokerClientException.cannotRead(node);
+        }
+      }
+      return frame;
+    } catch (InterruptedException e) {
+      close();
+      Thread.currentThread().interrupt();
+      throw BrokerClientException.cancelled("the thread was interrupted", node);
     }
   }
 
@@ -164,7 +200,7 @@ public final class Subscription implements AutoCloseable {
     // arrives.
     SubscribeRequest from = start().request();
     SubscribeRequest.Builder request =
-        from.toBuilder().setSubject(options.subject()).setProgress(true);
+        from.toBuilder().setSubject(options.subject()).setProgress(true).setEndAtHead(endsAtHead);
     if (from.hasFromId() && (nextId > 0 || lastReceivedMillis > 0)) {
       request.setLastReceivedMillis(lastReceivedMillis);
     }

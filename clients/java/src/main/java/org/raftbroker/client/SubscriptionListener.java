@@ -11,6 +11,12 @@ public interface SubscriptionListener {
   default void opened(String node) {}
 
   /**
+   * Called once, when the subscription has delivered every message that was acknowledged before it
+   * began. Requires release 1.4 on the node.
+   */
+  default void caughtUp() {}
+
+  /**
    * Called when the connection to the node is lost. The subscription then tries to fail over to
    * another node.
    */

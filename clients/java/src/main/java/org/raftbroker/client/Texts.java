@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import java.util.Map;
 import org.raftbroker.proto.PublishRequest;
 
 /**
@@ -11,16 +12,19 @@ final class Texts {
 
   /** Returns the message if it is valid, and otherwise throws {@link IllegalArgumentException}. */
   static PublishRequest checked(PublishRequest message) {
-    check("the subject", message.getSubject());
+    check("the subject", PendingPublish.subjectOf(message));
     check("the idempotency key", message.getIdempotencyKey());
-    message
-        .getHeadersMap()
-        .forEach(
-            (name, value) -> {
-              check("a header name", name);
-              check("a header value", value);
-            });
+    check(message.getHeadersMap());
+    message.getAppend().getMessagesList().forEach(each -> check(each.getHeadersMap()));
     return message;
+  }
+
+  private static void check(Map<String, String> headers) {
+    headers.forEach(
+        (name, value) -> {
+          check("a header name", name);
+          check("a header value", value);
+        });
   }
 
   private static void check(String what, String text) {

@@ -4,9 +4,11 @@ import com.google.protobuf.MessageLite;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -29,6 +31,21 @@ record UnaryCall<Q, A>(
   /** Converts a response. Unlike with {@code thenApply}, cancelling the result cancels the call. */
   static <A, R> CompletableFuture<R> map(CompletableFuture<A> response, Function<A, R> convert) {
     CompletableFuture<R> result = response.thenApply(convert);
+    var unused = result.whenComplete((value, failure) -> response.cancel(false));
+    return result;
+  }
+
+  /** Like {@link #map}, but turns {@code NOT_FOUND} into an empty result. */
+  static <A> CompletableFuture<Optional<A>> orEmpty(CompletableFuture<A> response) {
+    CompletableFuture<Optional<A>> result =
+        response
+            .thenApply(Optional::of)
+            .exceptionallyCompose(
+                wrapped ->
+                    wrapped.getCause() instanceof BrokerClientException failure
+                            && failure.code() == Status.Code.NOT_FOUND
+                        ? CompletableFuture.completedFuture(Optional.empty())
+                        : CompletableFuture.failedFuture(wrapped));
     var unused = result.whenComplete((value, failure) -> response.cancel(false));
     return result;
   }

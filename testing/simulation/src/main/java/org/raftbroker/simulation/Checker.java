@@ -552,7 +552,13 @@ final class Checker {
 
   /** Returns whether a subject has a message after this ID that cannot have been removed. */
   boolean hasMessageAfter(String subject, long id) {
-    return !of(subject).tailMap(id + 1).values().stream().allMatch(this::isUnreadable);
+    return hasMessageBetween(subject, id, Long.MAX_VALUE);
+  }
+
+  /** Like {@link #hasMessageAfter}, for the messages up to {@code toId}. */
+  boolean hasMessageBetween(String subject, long id, long toId) {
+    return of(subject).tailMap(id + 1).values().stream()
+        .anyMatch(message -> message.id() <= toId && !isUnreadable(message));
   }
 
   /** Returns the messages that a group has not finished. */
@@ -613,7 +619,7 @@ final class Checker {
     return requireNonNull(groups.get(group));
   }
 
-  private static ByteString body(StoredMessage message) {
+  static ByteString body(StoredMessage message) {
     return MessageFrame.decode(message.frame()).getBody();
   }
 }

@@ -28,7 +28,10 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Outcome;
 
-/** The simulated clients: a publisher, an operator, workers under a supervisor, and subscribers. */
+/**
+ * The simulated clients: a publisher, writers, an operator, workers under a supervisor, and
+ * subscribers.
+ */
 final class Clients {
   /** The subject prefix covered by the retention policy, if this simulation has a policy. */
   static final String CLEANED = "a.";
@@ -42,6 +45,7 @@ final class Clients {
   private final List<String> groups = new ArrayList<>();
   private final List<SimulatedWorker> workers = new ArrayList<>();
   private final List<SimulatedSubscriber> subscribers = new ArrayList<>();
+  private final List<SimulatedWriter> writers = new ArrayList<>();
   private final Set<SimulatedWorker> ended = new HashSet<>();
   private final int subjects;
   private final double delayedShare;
@@ -130,6 +134,12 @@ final class Clients {
                                   .mapToObj(i -> message("many." + part + "." + i))
                                   .toList())));
     }
+  }
+
+  void startWriters() {
+    IntStream.range(0, 3)
+        .forEach(i -> writers.add(new SimulatedWriter(cluster, "writer" + i, () -> hasFaults)));
+    writers.forEach(SimulatedWriter::start);
   }
 
   private SimulatedWorker newWorker(int number) {
@@ -379,6 +389,9 @@ final class Clients {
     subscribers.forEach(
         each ->
             each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
+    writers.stream()
+        .filter(each -> each.reader.isCatchingUp())
+        .forEach(each -> unfinished.add(each.reader.process.host + " reads"));
     for (String group : unfinished.isEmpty() ? groups : List.<String>of()) {
       GroupDescription state = await(engine -> engine.groups.describe(group, true));
       if ((state.getBacklog() | state.getInFlight() | state.getDeadLetters()) != 0) {
@@ -393,6 +406,7 @@ final class Clients {
   void stop() {
     cluster.network.kill(operator);
     subscribers.forEach(each -> cluster.network.kill(each.process));
+    writers.forEach(each -> cluster.network.kill(each.reader.process));
     workers.forEach(
         worker -> (world.chance(0.5) ? (Runnable) worker::kill : (Runnable) worker::leave).run());
   }

@@ -20,6 +20,7 @@ final class Cluster implements AutoCloseable {
   final World world;
   final Network network;
   final Checker checker;
+  final StreamChecker streams;
   final List<Node> nodes = new ArrayList<>();
   final List<SimulatedRaft> logs = new ArrayList<>();
   final Layout first;
@@ -49,6 +50,7 @@ final class Cluster implements AutoCloseable {
     this.tier = hasArchive ? new SimulatedTier(world) : null;
     this.network = new Network(world);
     this.checker = new Checker(world);
+    this.streams = new StreamChecker(checker);
     int shards = world.chance(0.3) ? 2 : 1;
     this.first = Layout.of(shards);
     this.targetShards = shards;

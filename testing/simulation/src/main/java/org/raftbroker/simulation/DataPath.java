@@ -27,7 +27,8 @@ enum DataPath {
   DEAD_LETTER,
   RESEND,
   SPLIT,
-  EVICTION;
+  EVICTION,
+  CONFLICT;
 
   /** From this many consecutive messages, the store writes and deletes them as a range. */
   static final int RUN_MESSAGES = 16;
@@ -61,6 +62,7 @@ enum DataPath {
       case RESEND -> !changes.groups().resent().isEmpty();
       case SPLIT -> store.split().isPruning();
       case EVICTION -> !changes.tier().evicted().isEmpty();
+      case CONFLICT -> false; // changes nothing, so the writer records it
     };
   }
 

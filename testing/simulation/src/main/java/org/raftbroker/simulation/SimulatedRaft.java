@@ -295,6 +295,7 @@ final class SimulatedRaft {
         if (done == outcomes.size()) {
           outcomes.add(applied.outcomes());
           checker.committed(shard, range, applied.changes());
+          cluster.streams.committed(applied.changes().messages());
           DataPath.takenBy(applied.changes(), own.reader(), start).forEach(world::cover);
         }
         Violation.unless(

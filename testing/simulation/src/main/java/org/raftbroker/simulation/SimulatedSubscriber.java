@@ -1,12 +1,14 @@
 package org.raftbroker.simulation;
 
 import static java.time.Duration.ofMillis;
+import static java.util.Objects.requireNonNull;
 
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
@@ -25,8 +27,16 @@ final class SimulatedSubscriber {
   private final Cluster cluster;
   private final SubjectPattern wanted;
   private final boolean isPattern;
-  private final Map<String, Long> lastIds = new HashMap<>();
+  private final Map<String, Long> lastIds = new TreeMap<>();
   private Start start = new Start.Earliest();
+  private @Nullable CatchUp catchUp;
+
+  /**
+   * A read until the stream has caught up.
+   *
+   * @param endsAtHead whether the node ends the stream, rather than this subscriber
+   */
+  private record CatchUp(boolean endsAtHead, Runnable then) {}
 
   SimulatedSubscriber(Cluster cluster, String host, String subjects) {
     this.cluster = cluster;
@@ -37,6 +47,20 @@ final class SimulatedSubscriber {
 
   void connect() {
     new Call(cluster.anyEngine()).open(start);
+  }
+
+  /** Continues reading until the node says that the stream has caught up. */
+  void catchUp(boolean endsAtHead, Runnable then) {
+    catchUp = new CatchUp(endsAtHead, then);
+    connect();
+  }
+
+  boolean isCatchingUp() {
+    return catchUp != null;
+  }
+
+  long lastId(Subject subject) {
+    return lastIds.getOrDefault(subject.name(), 0L);
   }
 
   /** Returns the subjects on which this subscriber is missing messages. */
@@ -71,32 +95,27 @@ final class SimulatedSubscriber {
   private final class Call implements Outbound {
     private final Engine engine;
     private final Network.Connection connection;
+    private final @Nullable CatchUp goal = catchUp;
+    private final Map<String, Long> requiredIds = cluster.streams.acknowledgedIds(wanted);
+    private boolean hasCaughtUp;
     private Runnable onReady = () -> {};
     private boolean ready = true;
 
     Call(Engine engine) {
       this.engine = engine;
-      this.connection =
-          cluster.network
-          .new Connection(
-              process,
-              engine.process,
-              () -> process.main.schedule(ofMillis(300), SimulatedSubscriber.this::connect));
+      this.connection = cluster.network.new Connection(process, engine.process, this::reconnect);
+    }
+
+    private void reconnect() {
+      if (!hasCaughtUp) {
+        process.main.schedule(ofMillis(300), SimulatedSubscriber.this::connect);
+      }
     }
 
     void open(Start from) {
       connection.toServer(
           () -> {
-            CompletableFuture<Runnable> cancel =
-                isPattern
-                    ? engine
-                        .patterns
-                        .subscribe(wanted, from, false, this)
-                        .thenApply(each -> begin(each::onReady, each::cancel))
-                    : engine
-                        .delivery
-                        .subscribe(new Subject(wanted.toString()), from, false, this)
-                        .thenApply(each -> begin(each::onReady, each::cancel));
+            CompletableFuture<Runnable> cancel = subscribe(from);
             connection.onEndAtServer(
                 () -> {
                   var unused = cancel.thenAccept(Runnable::run);
@@ -109,6 +128,31 @@ final class SimulatedSubscriber {
                       }
                     });
           });
+    }
+
+    /** Returns the action that cancels the subscription. */
+    private CompletableFuture<Runnable> subscribe(Start from) {
+      boolean ends = goal != null && goal.endsAtHead;
+      if (isPattern) {
+        return (ends
+                ? engine.patterns.read(wanted, from, this)
+                : engine.patterns.subscribe(wanted, from, goal != null, this))
+            .thenApply(each -> begin(each::onReady, each::cancel));
+      }
+      Subject subject = new Subject(wanted.toString());
+      return (ends
+              ? engine.delivery.read(subject, from, this)
+              : engine.delivery.subscribe(subject, from, goal != null, this))
+          .thenApply(each -> begin(each::onReady, each::cancel));
+    }
+
+    private void onCaughtUp() {
+      cluster.world.trace(process.host, "has caught up");
+      cluster.streams.caughtUp(requiredIds, lastIds);
+      hasCaughtUp = true;
+      catchUp = null;
+      connection.close();
+      requireNonNull(goal).then.run();
     }
 
     private Runnable begin(Runnable resume, Runnable cancel) {
@@ -153,11 +197,21 @@ final class SimulatedSubscriber {
 
     @Override
     public boolean sendBroadcast(byte[] frame) {
+      sendProgress(0, MessageFrame.decode(frame).getProgress().getCaughtUp());
       return true;
     }
 
     @Override
-    public void sendProgress(long headId) {}
+    public void sendProgress(long headId, boolean isCaughtUp) {
+      if (isCaughtUp) {
+        connection.toClient(this::onCaughtUp);
+      }
+    }
+
+    @Override
+    public void complete() {
+      connection.toClient(connection::close);
+    }
 
     @Override
     public void flush() {}

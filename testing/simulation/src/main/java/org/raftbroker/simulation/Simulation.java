@@ -47,6 +47,9 @@ final class Simulation {
   /** Every fourth seed runs with the archive enabled. */
   private static final int SEEDS_PER_ARCHIVE = 4;
 
+  /** Every second seed has event-sourced writers. */
+  private static final int SEEDS_PER_WRITERS = 2;
+
   /**
    * The result of a seed.
    *
@@ -74,7 +77,7 @@ final class Simulation {
         Cluster cluster = new Cluster(world, directory.path, seed % SEEDS_PER_ARCHIVE == 0)) {
       Throwable failure = null;
       try {
-        new Simulation(cluster).run();
+        new Simulation(cluster).run(seed % SEEDS_PER_WRITERS == 0);
         Violation.unless(log.errors.isEmpty(), "a node logs an error", log.errors);
       } catch (Violation | RuntimeException e) {
         failure = e;
@@ -83,13 +86,16 @@ final class Simulation {
     }
   }
 
-  private void run() {
+  private void run(boolean hasWriters) {
     cluster.nodes.forEach(Node::start);
     world.run(ofSeconds(5));
     clients.createGroups();
     world.run(ofSeconds(6));
     SortedMap<String, Integer> idle = memory();
 
+    if (hasWriters) {
+      clients.startWriters();
+    }
     workUnderFaults();
     awaitProgress();
 

@@ -25,6 +25,9 @@ final class PlantedBugsTest {
   private static final String DISPATCH =
       "broker-engine/src/main/java/org/raftbroker/engine/queue/dispatch/";
 
+  private static final String PUBLISH_RULES =
+      "broker-raft/src/main/java/org/raftbroker/raft/apply/PublishRules";
+
   private static final String CLUSTER = "broker-cluster/src/main/java/org/raftbroker/cluster/";
   private static final String REPLICAS = CLUSTER + "replica/ReplicaController";
 
@@ -222,6 +225,30 @@ final class PlantedBugsTest {
         "true",
         "a message overtakes|a subscription has a gap",
         68),
+    AN_APPEND_LOSES_A_MESSAGE(
+        PUBLISH_RULES,
+        "next : message.rest()",
+        "next : message.rest().stream().limit(2).toList()",
+        "an append is partial",
+        2),
+    A_STALE_WRITER_WINS(
+        PUBLISH_RULES,
+        "Math.max(lostEnd, state.head().messageId())",
+        "lostEnd",
+        "two appends win",
+        2),
+    A_READ_HAS_NO_BARRIER(
+        "broker-engine/src/main/java/org/raftbroker/engine/subscription/SubscribedSubject",
+        ".bounds(subject, upToDate)",
+        ".bounds(subject, false)",
+        "a read is short",
+        2),
+    A_PATTERN_READ_HAS_NO_BARRIER(
+        "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternReader",
+        "shard\n          .local()\n          .readBarrier()",
+        "completedFuture(0)",
+        "a read is short",
+        2),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;

@@ -23,6 +23,7 @@ import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.DeliveryObserver;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.engine.subscription.pattern.PatternSubscription.For;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.PatternIndex;
@@ -112,9 +113,20 @@ public final class PatternDelivery {
    */
   public CompletableFuture<PatternSubscription> subscribe(
       SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
+    return subscribe(pattern, start, progress ? For.CLIENT_WITH_PROGRESS : For.CLIENT, outbound);
+  }
+
+  /** Like {@link #subscribe}, but ends as {@link Delivery#read} does. */
+  public CompletableFuture<PatternSubscription> read(
+      SubjectPattern pattern, Start start, Outbound outbound) {
+    return subscribe(pattern, start, For.READER, outbound);
+  }
+
+  private CompletableFuture<PatternSubscription> subscribe(
+      SubjectPattern pattern, Start start, For whom, Outbound outbound) {
     return position(start)
         .thenApplyAsync(
-            from -> add(new PatternSubscription(this, pattern, from, progress, outbound)),
+            from -> add(new PatternSubscription(this, pattern, from, whom, outbound)),
             outbound.executor());
   }
 
@@ -173,7 +185,7 @@ public final class PatternDelivery {
   }
 
   /** Returns the position after everything that was acknowledged before the call. */
-  private CompletableFuture<PatternPosition> newest() {
+  CompletableFuture<PatternPosition> newest() {
     return shards.withLayout(layout -> newest(layout.count()));
   }
 
@@ -303,7 +315,13 @@ public final class PatternDelivery {
    */
   public synchronized CompletableFuture<Integer> broadcast(Subject subject, byte[] frame) {
     List<Outbound> transports = new ArrayList<>();
-    subscriptions.forEachMatch(subject, subscription -> transports.add(subscription.outbound()));
+    subscriptions.forEachMatch(
+        subject,
+        subscription -> {
+          if (subscription.receivesBroadcasts()) {
+            transports.add(subscription.outbound());
+          }
+        });
     return broadcasts.send(frame, transports);
   }
 

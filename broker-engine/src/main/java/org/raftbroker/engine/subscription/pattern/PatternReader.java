@@ -188,6 +188,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     HashRange range = expected(request);
     ShardPosition from = request.getFrom();
     MatchMode mode = request.getMode();
+    long wanted = request.getWantedLogIndex() == 0 ? Long.MAX_VALUE : request.getWantedLogIndex();
     if (from.getUntilMillis() != 0 && mode == MatchMode.MATCH_MODE_POLL) {
       return backlogAt(from, true);
     }
@@ -197,22 +198,17 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
                 reached ->
                     scanTurns.supply(
                         tenantOf(pattern), new ScanRead(shard, pattern, range, from)::messages))
-        : follow(
-            shard,
-            pattern,
-            range,
-            new JournalPosition(from.getTimeMillis(), from.getLogIndex(), from.getOffset()),
-            mode,
-            !isRead(mode));
+        : follow(shard, pattern, range, fromProto(from), mode, isRead(mode) ? 0 : wanted);
   }
 
+  /** Reads the journal. If it has no messages and ends below {@code waitsBelow}, waits for some. */
   private CompletableFuture<MatchResponse> follow(
       ReplicatedShard shard,
       SubjectPattern pattern,
       HashRange range,
       JournalPosition from,
       MatchMode mode,
-      boolean mayWait) {
+      long waitsBelow) {
     // Register before the read, so that no entry is missed in between.
     JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
     boolean waits = false;
@@ -224,7 +220,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
                 .setNext(ScanRead.since(from.timeMillis(), shard.reader()))
                 .build());
       }
-      waits = mayWait && page.ranges().isEmpty() && page.isLast();
+      waits = page.ranges().isEmpty() && page.isLast() && page.next().logIndex() < waitsBelow;
       if (!waits) {
         JournalRead read = new JournalRead(shard, page);
         return mode == MatchMode.MATCH_MODE_POLL && read.bytes() > MAX_POLL_BYTES
@@ -239,8 +235,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
                 timeout.cancel();
                 return inTurn(
                     pattern,
-                    () ->
-                        follow(shard, pattern, range, page.next().atLeast(quietUpTo), mode, false));
+                    () -> follow(shard, pattern, range, page.next().atLeast(quietUpTo), mode, 0));
               });
     } finally {
       if (!waits) {
@@ -261,6 +256,11 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
 
   private static MatchResponse nothingBefore(JournalPosition next) {
     return MatchResponse.newBuilder().setNext(toProto(next)).build();
+  }
+
+  static JournalPosition fromProto(ShardPosition position) {
+    return new JournalPosition(
+        position.getTimeMillis(), position.getLogIndex(), position.getOffset());
   }
 
   static ShardPosition toProto(JournalPosition position) {

@@ -7,6 +7,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
@@ -30,15 +32,28 @@ import org.raftbroker.proto.peer.ShardPosition;
  * One client's pattern subscription: a position in each shard, and at most one in-flight read per
  * shard. Messages that the transport does not accept are dropped and read again. Confined to the
  * outbound's executor, unless stated otherwise.
+ *
+ * <p>The subscription has caught up when all shards have reached their {@link Target}. Once they
+ * have all passed it, each shard stops after its current log entry, until that is reported.
  */
 public final class PatternSubscription {
   private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** A busy stream sends progress frames less often. A poll can add three seconds to this. */
+  private static final long BUSY_PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  enum For {
+    CLIENT,
+    CLIENT_WITH_PROGRESS,
+    /** A client whose stream ends once it has caught up. */
+    READER
+  }
 
   final SubjectPattern pattern;
 
   private final PatternDelivery patterns;
   private final Outbound outbound;
-  private final boolean progress;
+  private final For whom;
   private final PatternPosition.Builder position;
 
   // Hidden scan positions, keyed by shard. A position is hidden from the client if it names a
@@ -48,12 +63,16 @@ public final class PatternSubscription {
 
   // The next read mode of each shard that has a backlog.
   private final Map<Integer, MatchMode> nextModes = new HashMap<>();
-  private final BitSet idle = new BitSet();
+  // The in-flight read of each shard that has one. The result of any other read is ignored.
+  private final Map<Integer, MatchRequest> reading = new HashMap<>();
   // The shards that were checked for a rollback. Once is enough, because a recovery ends all
   // streams.
   private final BitSet checked = new BitSet();
   private long reportedPointMillis = Long.MAX_VALUE;
+  // Null before it is known, and after the subscription has caught up.
+  private @Nullable Target target;
   private long sentNanos;
+  private long progressNanos;
   private boolean started;
   private volatile boolean closed;
 
@@ -61,15 +80,15 @@ public final class PatternSubscription {
       PatternDelivery patterns,
       SubjectPattern pattern,
       PatternPosition from,
-      boolean progress,
+      For whom,
       Outbound outbound) {
     this.patterns = patterns;
     this.pattern = pattern;
     this.position = from.toBuilder();
-    this.progress = progress;
+    this.whom = whom;
     this.outbound = outbound;
     this.sentNanos = patterns.scheduler.nanoTime();
-    idle.set(0, from.getShardsCount());
+    this.progressNanos = sentNanos;
   }
 
   /** Starts or resumes sending once the transport is ready. */
@@ -79,12 +98,73 @@ public final class PatternSubscription {
       started = true;
       sendProgress();
       outbound.flush();
+      findTarget();
     }
-    for (int shard = idle.nextSetBit(0);
-        shard >= 0 && isReady();
-        shard = idle.nextSetBit(shard + 1)) {
-      idle.clear(shard);
-      read(shard);
+    if (!closed && target != null && shards().allMatch(this::hasCaughtUp)) {
+      reportCaughtUp();
+    }
+    for (int shard = 0; shard < position.getShardsCount() && isReady(); shard++) {
+      if (!reading.containsKey(shard) && !stopsAt(shard, position.getShards(shard))) {
+        read(shard);
+      }
+    }
+  }
+
+  private IntStream shards() {
+    return IntStream.range(0, position.getShardsCount());
+  }
+
+  /** Runs beside the reads, so that a subscription works without a quorum. */
+  private void findTarget() {
+    if (whom != For.CLIENT && !closed) {
+      var unused = patterns.newest().whenCompleteAsync(this::onTarget, outbound.executor());
+    }
+  }
+
+  private void onTarget(@Nullable PatternPosition ends, Throwable failure) {
+    if (ends != null) {
+      target = new Target(ends, patterns.shards.layout().first());
+      // Replace the polls that may be waiting for new messages.
+      reading
+          .entrySet()
+          .removeIf(
+              read ->
+                  !PatternReader.isRead(read.getValue().getMode()) && !hasCaughtUp(read.getKey()));
+      onReady();
+    } else if (whom == For.READER) {
+      fail(failure);
+    } else {
+      findTarget(); // an attempt fails only after several seconds
+    }
+  }
+
+  private boolean hasCaughtUp(int shard) {
+    ShardPosition current = position.getShards(shard);
+    return target != null
+        && target.isReached(shard, current)
+        && (checked.get(shard) || current.getReceivedMillis() == 0);
+  }
+
+  /** Returns whether a shard must wait at a position until the others have caught up. */
+  private boolean stopsAt(int shard, ShardPosition next) {
+    Target current = target;
+    return current != null
+        && checked.get(shard)
+        && current.isReached(shard, next)
+        && (whom == For.READER
+            || shards()
+                .allMatch(
+                    other -> other == shard || current.isPassed(other, position.getShards(other))));
+  }
+
+  private void reportCaughtUp() {
+    target = null;
+    progressNanos = patterns.scheduler.nanoTime();
+    outbound.sendNotice(frameOf(Progress.newBuilder().setCaughtUp(true).build()));
+    outbound.flush();
+    if (whom == For.READER) {
+      cancel();
+      outbound.complete();
     }
   }
 
@@ -97,9 +177,16 @@ public final class PatternSubscription {
             .setPattern(pattern.toString())
             .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
             .setReceivedMillis(
-                progress && !checked.get(shard) ? position.getShards(shard).getReceivedMillis() : 0)
+                whom != For.CLIENT && !checked.get(shard)
+                    ? position.getShards(shard).getReceivedMillis()
+                    : 0)
             .setMode(Objects.requireNonNullElse(nextModes.remove(shard), MatchMode.MATCH_MODE_POLL))
+            .setWantedLogIndex(
+                target == null || hasCaughtUp(shard)
+                    ? 0
+                    : target.wantedLogIndex(shard, position.getShards(shard)))
             .build();
+    reading.put(shard, request);
     Supplier<CompletableFuture<Void>> delivery =
         () ->
             closed
@@ -107,28 +194,32 @@ public final class PatternSubscription {
                 : patterns
                     .read(request)
                     .thenAcceptAsync(
-                        response -> finishRead(range, () -> send(shard, response)),
+                        response -> finishRead(request, range, () -> send(shard, response)),
                         outbound.executor());
     var unused =
         patterns
             .retry(() -> patterns.limit(pattern, request, delivery))
             .exceptionallyAsync(
                 failure -> {
-                  finishRead(range, () -> fail(failure));
+                  finishRead(request, range, () -> fail(failure));
                   return null;
                 },
                 outbound.executor());
   }
 
-  /** Handles the result of a read, unless its shard was split meanwhile. */
-  private void finishRead(HashRange range, Runnable result) {
+  /** Handles the result of a read, unless it was replaced or its shard was split meanwhile. */
+  @SuppressWarnings("ReferenceEquality") // a replacement can equal the read that it replaces
+  private void finishRead(MatchRequest request, HashRange range, Runnable result) {
+    if (reading.get(range.number()) != request) {
+      return;
+    }
+    reading.remove(range.number());
     try {
       followSplits();
       if (range(range.number()).equals(range)) {
         result.run();
       } else {
-        idle.set(range.number()); // the child shard started at this read's position
-        onReady();
+        onReady(); // the child shard started at this read's position
       }
     } catch (RuntimeException e) {
       fail(e); // a retry could send messages twice
@@ -147,7 +238,6 @@ public final class PatternSubscription {
     Layout layout = patterns.shards.layout();
     for (int child = position.getShardsCount(); child < layout.count(); child++) {
       position.addShards(position.getShards(layout.parentOf(child).number()));
-      idle.set(child);
     }
   }
 
@@ -170,6 +260,12 @@ public final class PatternSubscription {
       ShardPosition after =
           withReceived(
               matched.getAfter(), Math.max(before.getReceivedMillis(), publishedAtMillis(matched)));
+      boolean startsEntry = before.getOffset() == 0 || before.getLogIndex() != after.getLogIndex();
+      if (target != null && startsEntry && stopsAt(shard, startOfEntry(after))) {
+        position.setShards(shard, withReceived(startOfEntry(after), before.getReceivedMillis()));
+        isCut = true;
+        break;
+      }
       StoredMessage message =
           StoredMessage.ofFrame(
               Subject.accepted(matched.getSubject()),
@@ -197,14 +293,15 @@ public final class PatternSubscription {
     if (PatternReader.isRead(reply.getNextMode())) {
       nextModes.put(shard, reply.getNextMode());
     }
+    long nowNanos = patterns.scheduler.nanoTime();
     if (sent > 0) {
-      sentNanos = patterns.scheduler.nanoTime();
+      sentNanos = nowNanos;
       patterns.observer.onDelivered(sent, bytes);
-    } else if (patterns.scheduler.nanoTime() - sentNanos > PROGRESS_NANOS) {
+    }
+    if (nowNanos - sentNanos > PROGRESS_NANOS || nowNanos - progressNanos > BUSY_PROGRESS_NANOS) {
       sendProgress();
     }
     outbound.flush();
-    idle.set(shard);
     onReady();
   }
 
@@ -218,11 +315,10 @@ public final class PatternSubscription {
       if (pointMillis < reportedPointMillis) {
         reportedPointMillis = pointMillis;
         Rollback rollback = Rollback.newBuilder().setRecoveryPointMillis(pointMillis).build();
-        outbound.sendRollback(frameOf(Progress.newBuilder().setRollback(rollback).build()));
+        outbound.sendNotice(frameOf(Progress.newBuilder().setRollback(rollback).build()));
         outbound.flush();
       }
     }
-    idle.set(shard);
     onReady();
   }
 
@@ -231,6 +327,10 @@ public final class PatternSubscription {
     return matched.getAfter().getUntilMillis() == 0
         ? matched.getAfter().getTimeMillis()
         : MessageFrame.publishedAtMillis(matched.getMessage().toByteArray());
+  }
+
+  private static ShardPosition startOfEntry(ShardPosition position) {
+    return position.toBuilder().clearOffset().build();
   }
 
   private static ShardPosition withReceived(ShardPosition position, long receivedMillis) {
@@ -247,8 +347,9 @@ public final class PatternSubscription {
   }
 
   private void sendProgress() {
-    if (progress && isReady()) {
+    if (whom == For.CLIENT_WITH_PROGRESS && isReady()) {
       sentNanos = patterns.scheduler.nanoTime();
+      progressNanos = sentNanos;
       outbound.sendBroadcast(frameOf(Progress.getDefaultInstance()));
     }
   }
@@ -263,6 +364,10 @@ public final class PatternSubscription {
 
   private boolean isReady() {
     return !closed && outbound.isReady();
+  }
+
+  boolean receivesBroadcasts() {
+    return whom != For.READER;
   }
 
   Outbound outbound() {

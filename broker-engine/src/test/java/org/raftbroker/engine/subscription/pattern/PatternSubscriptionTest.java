@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +29,7 @@ import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -163,6 +165,37 @@ final class PatternSubscriptionTest {
     }
   }
 
+  @Test
+  void readThatResumesInsideAnAppendEndsAfterIt(@TempDir Path directory) throws IOException {
+    try (TestShard leader = new TestShard(directory);
+        PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
+      var patterns =
+          new PatternDelivery(
+              leader.shards, matches, new NoPeers(), leader, leader.timer, (messages, bytes) -> {});
+      // Each message fills a response, so the append takes several reads.
+      var large = new Content(ByteString.copyFrom(new byte[PatternReader.MAX_BYTES]), Map.of());
+      var first = new NewMessage(new Subject("a"), large.body(), 0, Map.of(), null);
+      leader.shard.publish(List.of(first.followedBy(Collections.nCopies(3, large)))).join();
+
+      List<MessageResponse> all = read(patterns, leader, new Start.Earliest());
+      leader.publish(Stream.of("b"));
+      List<MessageResponse> resumed =
+          read(patterns, leader, new Start.FromPosition(all.get(1).getPosition()));
+
+      assertThat(all).map(MessageResponse::getId).containsExactly(1L, 2L, 3L, 4L, 0L);
+      assertThat(resumed).map(MessageResponse::getId).containsExactly(3L, 4L, 1L, 0L);
+      assertThat(patterns.subscriptions()).isZero();
+    }
+  }
+
+  private static List<MessageResponse> read(PatternDelivery patterns, TestShard leader, Start start)
+      throws IOException {
+    Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
+    leader.timer.execute(patterns.read(SubjectPattern.ALL, start, client).join()::onReady);
+    await().atMost(Duration.ofSeconds(30)).until(() -> client.frames.remove("complete"));
+    return client.decoded();
+  }
+
   /** Resumes from a position, and returns the rollback notices sent before orders.new. */
   private static List<MessageResponse> notices(TestShard leader, ByteString position)
       throws IOException {
@@ -191,11 +224,7 @@ final class PatternSubscriptionTest {
           .until(() -> client.frames.stream().anyMatch(frame -> frame.contains("orders.new")));
       subscription.cancel();
     }
-    List<MessageResponse> frames = new ArrayList<>();
-    for (String frame : client.frames) {
-      frames.add(MessageResponse.parseFrom(frame.getBytes(StandardCharsets.ISO_8859_1)));
-    }
-    return frames.stream().filter(isWanted).toList();
+    return client.decoded().stream().filter(isWanted).toList();
   }
 
   private record NoPeers() implements PatternDelivery.RemoteReplicas {
@@ -214,6 +243,14 @@ final class PatternSubscriptionTest {
       implements Outbound {
     Client(Executor executor, List<String> frames) {
       this(executor, frames, new AtomicLong());
+    }
+
+    List<MessageResponse> decoded() throws IOException {
+      List<MessageResponse> all = new ArrayList<>();
+      for (String frame : frames) {
+        all.add(MessageResponse.parseFrom(frame.getBytes(StandardCharsets.ISO_8859_1)));
+      }
+      return all;
     }
 
     @Override
@@ -243,7 +280,12 @@ final class PatternSubscriptionTest {
     }
 
     @Override
-    public void sendProgress(long headId) {}
+    public void sendProgress(long headId, boolean isCaughtUp) {}
+
+    @Override
+    public void complete() {
+      frames.add("complete");
+    }
 
     @Override
     public void flush() {}

@@ -26,6 +26,7 @@ import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.ShardReads;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Encoded;
@@ -107,8 +108,11 @@ public final class BrokerService {
         .unary(
             Kind.PUBLISH,
             BrokerGrpc.getPublishMethod(),
-            paced(oneMessage(Action.PUBLISH, PublishRequest::getSubject), this::publish),
-            (request, response, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
+            paced(
+                (caller, request) -> RateCost.of(quotas, caller, List.of(request)), this::publish),
+            (request, response, nanos) ->
+                observer.onPublished(
+                    WireFormat.messageCount(request), WireFormat.bodyBytes(request), nanos))
         .encodedUnary(
             Kind.PUBLISH,
             BrokerGrpc.getPublishBatchMethod(),
@@ -175,6 +179,7 @@ public final class BrokerService {
     NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
     WireFormat.checkBody(message, shard.reads().maxBodyBytes(message.subject()));
+    shard.requireSupport(message);
     quotas.store(message.subject(), request);
     List<NewMessage> messages = List.of(message);
     return tracer
@@ -197,8 +202,11 @@ public final class BrokerService {
 
   private PublishFrame frame(
       Caller caller, List<PublishRequest> requests, PublishFence fence, long firstSequence) {
-    PublishFrame frame =
-        new PublishFrame(frames, requests, each -> checked(caller, each), fence, firstSequence);
+    return counted(
+        new PublishFrame(frames, requests, each -> checked(caller, each), fence, firstSequence));
+  }
+
+  private PublishFrame counted(PublishFrame frame) {
     if (frame.hasManyErrors()) {
       loops.scheduler().markWasted();
     }
@@ -206,7 +214,10 @@ public final class BrokerService {
   }
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
-    PublishFrame frame = frame(caller, request.getMessagesList(), new PublishFence(), 0);
+    // Only a batch has chains. The messages of a stream may come from independent writers.
+    var chains = new ConditionChains(shards, each -> checked(caller, each));
+    PublishFrame frame =
+        counted(new PublishFrame(frames, request.getMessagesList(), chains, new PublishFence(), 0));
     CompletableFuture<PublishFrame> responded = new CompletableFuture<>();
     frame.publish(part -> {}, () -> responded.complete(frame));
     // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.
@@ -223,10 +234,10 @@ public final class BrokerService {
   private CompletableFuture<Encoded> fetch(Caller caller, FetchRequest request) {
     Subject subject = new Subject(request.getSubject());
     caller.require(Action.FETCH, subject);
-    return shards
-        .of(subject)
-        .reads()
-        .fetch(subject, WireFormat.id(request.getId()))
+    ShardReads reads = shards.of(subject).reads();
+    return (WireFormat.isForLast(request)
+            ? reads.last(subject)
+            : reads.fetch(subject, WireFormat.id(request.getId())))
         .thenApply(message -> Encoded.of(message.frame()));
   }
 

@@ -41,7 +41,7 @@ final class PublishFrame implements PublishResults {
 
   // Fenced only after the frame is submitted, because a shard rejects a whole part if any of its
   // subjects is fenced.
-  private final Map<Subject, BrokerException> overQuota = new LinkedHashMap<>();
+  private final Map<Subject, BrokerException> retryable = new LinkedHashMap<>();
 
   /**
    * Validates the messages without publishing them. An invalid message gets its error as its
@@ -100,7 +100,7 @@ final class PublishFrame implements PublishResults {
   private void checkSize(List<Valid> valid) {
     long bytes = 0;
     for (Valid each : valid) {
-      bytes += each.message.body().size();
+      bytes += each.message.bodyBytes();
     }
     if (messages > 1 && bytes > node.limits.maxBodyBytes()) {
       throw new BrokerException(
@@ -115,19 +115,22 @@ final class PublishFrame implements PublishResults {
   /** Charges a message to its quotas and adds it to its shard's part, or rejects it. */
   private void admit(Valid valid, PublishRequest request) {
     Subject subject = valid.message.subject();
-    BrokerException earlier = overQuota.getOrDefault(subject, fence.causeOf(subject));
+    BrokerException earlier = retryable.getOrDefault(subject, fence.causeOf(subject));
     if (earlier != null) {
       rejected.reject(valid.position, earlier);
       return;
     }
     try {
+      valid.shard.requireSupport(valid.message);
       node.quotas.store(subject, request);
       byShard
           .computeIfAbsent(valid.shard, shard -> new PublishPart(firstSequence, arrivedNanos))
           .add(valid.position, valid.message);
-    } catch (BrokerException exceeded) {
-      overQuota.put(subject, exceeded);
-      rejected.reject(valid.position, exceeded);
+    } catch (BrokerException refused) {
+      if (refused.reason() != Reason.LEVEL_TOO_LOW) {
+        retryable.put(subject, refused);
+      }
+      rejected.reject(valid.position, refused);
     }
   }
 
@@ -154,8 +157,8 @@ final class PublishFrame implements PublishResults {
           }
         };
     byShard.forEach((shard, part) -> part.publish(shard, fence, node.tracer, completed));
-    overQuota.forEach(fence::fence);
-    overQuota.clear();
+    retryable.forEach(fence::fence);
+    retryable.clear();
     if (rejected.messages() > 0) {
       completed.accept(rejected);
     }

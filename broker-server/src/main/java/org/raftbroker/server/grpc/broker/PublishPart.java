@@ -33,6 +33,7 @@ final class PublishPart implements PublishResults {
 
   // Written before isComplete is set.
   private List<NewMessage> messages = new ArrayList<>();
+  private int published;
   private @Nullable Outcome outcome;
   private @Nullable ErrorStatus failure;
   private volatile boolean isComplete = true;
@@ -48,7 +49,7 @@ final class PublishPart implements PublishResults {
   void add(int position, NewMessage message) {
     addPosition(position);
     messages.add(message);
-    bodyBytes += message.body().size();
+    bodyBytes += message.bodyBytes();
   }
 
   void reject(int position, BrokerException cause) {
@@ -100,6 +101,9 @@ final class PublishPart implements PublishResults {
         fence.fence(messages, BrokerException.of(cause, Reason.REPLICA_UNAVAILABLE));
       }
     }
+    for (int i = 0; result != null && i < count; i++) {
+      published += result.isDenied(i) ? 0 : messages.get(i).count();
+    }
     // Free the contents, which no longer count as pending.
     boolean hasErrors = result != null && IntStream.range(0, count).anyMatch(result::isDenied);
     messages = hasErrors ? messages.stream().map(NewMessage::withoutContent).toList() : List.of();
@@ -125,12 +129,10 @@ final class PublishPart implements PublishResults {
   public List<PublishResult> encode(RequestObserver observer, String method) {
     List<PublishResult> results = new ArrayList<>(count);
     PublishResult.Builder result = PublishResult.newBuilder();
-    int published = 0;
     for (int i = 0; i < count; i++) {
       result.clear().setSequence(firstSequence == 0 ? 0 : firstSequence + positions[i]);
       if (outcome != null && !outcome.isDenied(i)) {
         result.setId(outcome.id(i));
-        published++;
       } else {
         ErrorStatus error = error(i);
         result.setError(error.proto());

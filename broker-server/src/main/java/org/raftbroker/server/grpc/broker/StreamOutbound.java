@@ -2,6 +2,7 @@ package org.raftbroker.server.grpc.broker;
 
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
+import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -148,16 +149,16 @@ final class StreamOutbound implements Outbound {
   }
 
   @Override
-  public void sendProgress(long headId) {
+  public void sendProgress(long headId, boolean isCaughtUp) {
     send(
         MessageResponse.newBuilder()
-            .setProgress(Progress.newBuilder().setHeadId(headId))
+            .setProgress(Progress.newBuilder().setHeadId(headId).setCaughtUp(isCaughtUp))
             .build()
             .toByteArray());
   }
 
   @Override
-  public void sendRollback(byte[] frame) {
+  public void sendNotice(byte[] frame) {
     send(frame);
   }
 
@@ -167,6 +168,16 @@ final class StreamOutbound implements Outbound {
       call.sendMessage(batch);
       batch = new Encoded();
       batched = 0;
+    }
+  }
+
+  @Override
+  public void complete() {
+    if (open) {
+      flush();
+      open = false;
+      ended = true;
+      call.close(Status.OK, new Metadata());
     }
   }
 

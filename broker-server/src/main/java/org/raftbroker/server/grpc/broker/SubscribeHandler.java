@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -94,6 +95,7 @@ record SubscribeHandler(
       // A client of the original contract can send only a subject, so it could not resume.
       if (!batches
           && !message.getProgress()
+          && !message.getEndAtHead()
           && message.getStartCase() == SubscribeRequest.StartCase.START_NOT_SET) {
         meter.reservation().markNotResumable();
       }
@@ -101,14 +103,18 @@ record SubscribeHandler(
         SubjectPattern pattern = SubjectPattern.of(message.getSubject());
         admit(pattern);
         meter.spanShards(patterns.shardCount());
-        return patterns
-            .subscribe(pattern, WireFormat.start(message), message.getProgress(), outbound)
+        Start start = WireFormat.start(message);
+        return (message.getEndAtHead()
+                ? patterns.read(pattern, start, outbound)
+                : patterns.subscribe(pattern, start, message.getProgress(), outbound))
             .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
       }
       Subject subject = new Subject(message.getSubject());
       admit(SubjectPattern.only(subject));
-      return delivery
-          .subscribe(subject, WireFormat.start(message), message.getProgress(), outbound)
+      Start start = WireFormat.start(message);
+      return (message.getEndAtHead()
+              ? delivery.read(subject, start, outbound)
+              : delivery.subscribe(subject, start, message.getProgress(), outbound))
           .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
     }
 

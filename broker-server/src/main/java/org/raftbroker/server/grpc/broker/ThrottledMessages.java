@@ -20,6 +20,7 @@ import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.raft.PublishFence;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.RateCost;
+import org.raftbroker.server.grpc.call.WireFormat;
 import org.raftbroker.server.transport.InboundFlow;
 
 /**
@@ -102,9 +103,9 @@ final class ThrottledMessages {
       RateCost cost = costOfFirstSlice(frame.subList(from, frame.size()));
       Slice slice =
           new Slice(
-              frame.subList(from, from + cost.messages()),
+              frame.subList(from, from + cost.requests()),
               firstSequence + from,
-              heapBytes * cost.messages() / frame.size(),
+              heapBytes * cost.requests() / frame.size(),
               cost,
               maxWait);
       queueByTenant
@@ -116,7 +117,7 @@ final class ThrottledMessages {
         slice.ticket = cost.enqueue(this, slice::markPaid);
         delayed += cost.messages();
       }
-      from += cost.messages();
+      from += cost.requests();
     }
     return delayed;
   }
@@ -141,13 +142,13 @@ final class ThrottledMessages {
       if (isFull || !tenantOf(next).equals(tenant)) {
         break;
       }
-      cost.add(next.getSubject(), next);
+      cost.add(next);
     }
     return cost;
   }
 
   private String tenantOf(PublishRequest message) {
-    return isUnordered ? policy.rateLimitedTenantOf(message.getSubject()) : "";
+    return isUnordered ? policy.rateLimitedTenantOf(WireFormat.subjectOf(message)) : "";
   }
 
   /**
@@ -216,11 +217,7 @@ final class ThrottledMessages {
       this.firstSequence = firstSequence;
       this.decodedBytes = Math.max(decodedBytes, batch.length);
       this.subjects =
-          messages.stream()
-              .map(PublishRequest::getSubject)
-              .distinct()
-              .map(Subject::accepted)
-              .toList();
+          messages.stream().map(WireFormat::subjectOf).distinct().map(Subject::accepted).toList();
       this.cost = cost;
       this.maxWait = maxWait;
       this.releaseMemory = inbound.holdThrottled(size());

@@ -27,6 +27,7 @@ public final class RateCost {
   private final Action action;
   private final boolean hasClientLimit;
   private final Map<String, Charge> byTenant = new HashMap<>();
+  private int requests;
   private int messages;
   private long bytes;
 
@@ -41,27 +42,40 @@ public final class RateCost {
   /** Returns the cost of publishing messages. */
   public static RateCost of(Quotas quotas, Caller caller, List<PublishRequest> requests) {
     RateCost cost = new RateCost(quotas, caller, Action.PUBLISH);
-    requests.forEach(request -> cost.add(request.getSubject(), request));
+    requests.forEach(cost::add);
     return cost;
   }
 
   /** Counts an unvalidated request as one message of its encoded size, and returns this cost. */
   public RateCost add(String subject, MessageLite request) {
-    int size = request.getSerializedSize();
-    messages++;
+    return add(subject, 1, request.getSerializedSize());
+  }
+
+  /** Counts an unvalidated message, or all messages of an append, and returns this cost. */
+  public RateCost add(PublishRequest request) {
+    String subject = WireFormat.subjectOf(request);
+    int count = WireFormat.messageCount(request);
+    // Each message of an append is stored with its own copy of the subject.
+    long subjectBytes = (count - 1L) * Math.min(subject.length(), Subject.MAX_BYTES);
+    return add(subject, count, request.getSerializedSize() + subjectBytes);
+  }
+
+  private RateCost add(String subject, int count, long size) {
+    requests++;
+    messages += count;
     bytes += size;
     String tenant = quotas.policy().rateLimitedTenantOf(subject);
     if (!tenant.isEmpty() && isPermitted(subject)) {
       byTenant.compute(
           tenant,
           (name, sum) ->
-              sum == null ? tenantCharge(name, Subject.accepted(subject), size) : sum.plus(size));
+              (sum == null ? noCharge(name, Subject.accepted(subject)) : sum).plus(count, size));
     }
     return this;
   }
 
-  private Charge tenantCharge(String tenant, Subject subject, int size) {
-    return new Charge(Charge.Scope.TENANT, tenant, () -> quotas.rateOf(subject), 1, size);
+  private Charge noCharge(String tenant, Subject subject) {
+    return new Charge(Charge.Scope.TENANT, tenant, () -> quotas.rateOf(subject), 0, 0);
   }
 
   /** Keeps callers from using the quota of a tenant to which they have no access. */
@@ -72,6 +86,11 @@ public final class RateCost {
     } catch (BrokerException reportedByHandler) {
       return false;
     }
+  }
+
+  /** Returns how many requests were added. An append is one request with several messages. */
+  public int requests() {
+    return requests;
   }
 
   public int messages() {

@@ -2,16 +2,21 @@ package org.raftbroker.server.grpc.call;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.Append;
+import org.raftbroker.proto.AppendMessage;
+import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
@@ -30,11 +35,72 @@ public record WireFormat(LimitsConfig limits) {
 
   static final int MAX_HEADER_KEY_BYTES = 128;
   static final int MAX_IDEMPOTENCY_KEY_BYTES = 128;
+  static final int MAX_APPEND_MESSAGES = 1_000;
   static final int MAX_RESERVED_IDS = 1_000_000;
 
   public static final long MAX_DELAY_MILLIS = Duration.ofDays(366).toMillis();
 
+  /** Returns the unvalidated subject of a message or an append. */
+  public static String subjectOf(PublishRequest request) {
+    return request.hasAppend() ? request.getAppend().getSubject() : request.getSubject();
+  }
+
+  /** Returns the number of messages in an unvalidated request; at least 1. */
+  public static int messageCount(PublishRequest request) {
+    return Math.max(1, request.getAppend().getMessagesCount());
+  }
+
+  public static int bodyBytes(PublishRequest request) {
+    return request.hasAppend()
+        ? request.getAppend().getMessagesList().stream()
+            .mapToInt(each -> each.getBody().size())
+            .sum()
+        : request.getBody().size();
+  }
+
   public NewMessage toNewMessage(PublishRequest request) {
+    return request.hasAppend() ? toAppend(request) : toSingleMessage(request);
+  }
+
+  private NewMessage toAppend(PublishRequest request) {
+    Append append = request.getAppend();
+    if (!request.getSubject().isEmpty()
+        || !request.getBody().isEmpty()
+        || request.getHeadersCount() > 0) {
+      throw new BrokerException(
+          Reason.MALFORMED_REQUEST,
+          "the request has an append, and also a subject, body or headers; move them into the append");
+    }
+    Subject subject = new Subject(append.getSubject());
+    List<AppendMessage> messages = append.getMessagesList();
+    if (messages.isEmpty() || messages.size() > MAX_APPEND_MESSAGES) {
+      throw new BrokerException(
+          Reason.BATCH_INVALID,
+          "the append to \"%s\" contains %s messages; send 1 to %s"
+              .formatted(subject, messages.size(), MAX_APPEND_MESSAGES),
+          Map.of(ErrorStatus.FIELD, "append.messages"));
+    }
+    if (append.getSerializedSize() > limits.maxBodyBytes()) {
+      throw new BrokerException(
+          Reason.BODY_TOO_LARGE,
+          "the append to \"%s\" is %s bytes; the limit is %s (limits.maxBodyBytes); append fewer or smaller messages"
+              .formatted(subject, append.getSerializedSize(), limits.maxBodyBytes()));
+    }
+    List<AppendMessage> rest = messages.subList(1, messages.size());
+    rest.forEach(next -> checkHeaders(next.getHeadersMap()));
+    PublishRequest first =
+        request.toBuilder()
+            .clearAppend()
+            .setSubject(subject.name())
+            .setBody(messages.get(0).getBody())
+            .putAllHeaders(messages.get(0).getHeadersMap())
+            .build();
+    return toSingleMessage(first)
+        .followedBy(
+            rest.stream().map(next -> new Content(next.getBody(), next.getHeadersMap())).toList());
+  }
+
+  private NewMessage toSingleMessage(PublishRequest request) {
     Subject subject = new Subject(request.getSubject());
     int bodyBytes = request.getBody().size();
     if (bodyBytes > limits.maxBodyBytes()) {
@@ -56,7 +122,7 @@ public record WireFormat(LimitsConfig limits) {
           Reason.ID_INVALID,
           "expected_last_id is "
               + request.getExpectedLastId()
-              + "; specify the subject's highest ID, or 0 for its first message",
+              + "; specify the ID of the subject's last message, or 0 if it has none",
           Map.of(ErrorStatus.FIELD, "expected_last_id"));
     }
     if (request.getDeliverAfterMillis() < 0 || request.getDeliverAfterMillis() > MAX_DELAY_MILLIS) {
@@ -88,11 +154,13 @@ public record WireFormat(LimitsConfig limits) {
   }
 
   public NewMessage toBroadcast(PublishRequest request) {
-    if (request.hasExpectedLastId() || request.getDeliverAfterMillis() != 0) {
+    if (request.hasExpectedLastId()
+        || request.getDeliverAfterMillis() != 0
+        || request.hasAppend()) {
       throw new BrokerException(
           Reason.MALFORMED_REQUEST,
-          "a broadcast has no ID and is not stored; omit expected_last_id and"
-              + " deliver_after_millis, or use Publish instead");
+          "a broadcast has no ID and is not stored; omit expected_last_id,"
+              + " deliver_after_millis and append, or use Publish instead");
     }
     return toNewMessage(request);
   }
@@ -109,6 +177,9 @@ public record WireFormat(LimitsConfig limits) {
           String.format(
               "the message body for \"%s\" is %d bytes; the limit for this subject is %d (max_body_bytes)",
               message.subject(), bodyBytes, maxBytes));
+    }
+    for (NewMessage next : message.rest()) {
+      checkBody(next, maxBytes);
     }
   }
 
@@ -152,6 +223,16 @@ public record WireFormat(LimitsConfig limits) {
     return id;
   }
 
+  /** Returns whether a request is for the last message. */
+  public static boolean isForLast(FetchRequest request) {
+    if (request.getLast() && request.getId() != 0) {
+      throw new BrokerException(
+          Reason.ID_INVALID,
+          "id is " + request.getId() + ", and last is set; specify only one of them");
+    }
+    return request.getLast();
+  }
+
   public static int count(IncIdxRequest request) {
     int count = request.getCount();
     if (count < 0 || count > MAX_RESERVED_IDS) {
@@ -172,11 +253,13 @@ public record WireFormat(LimitsConfig limits) {
     if (head.isEmpty()) {
       return keyReused(message, outcome.id(position));
     }
+    String text =
+        head.getAsLong() == message.expectedLastId()
+            ? "expected_last_id is %s, but the last message of \"%s\", %s, is not the previous message of this batch; read it before retrying"
+            : "expected_last_id is %s, but the last ID of \"%s\" is %s; read the subject again before retrying";
     return new BrokerException(
         Reason.UNEXPECTED_LAST_ID,
-        ("expected_last_id is %s, but the highest ID of \"%s\" is %s; read the newer"
-                + " messages before retrying")
-            .formatted(message.expectedLastId(), message.subject(), head.getAsLong()),
+        text.formatted(message.expectedLastId(), message.subject(), head.getAsLong()),
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
 

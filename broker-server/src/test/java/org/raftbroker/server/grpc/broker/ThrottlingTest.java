@@ -24,6 +24,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.Append;
+import org.raftbroker.proto.AppendMessage;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishBatchRequest;
@@ -83,6 +85,43 @@ final class ThrottlingTest {
               });
     }
     assertThat(node.requests.published).hasValue(0);
+  }
+
+  @Test
+  void everyMessageOfAnAppendCountsAgainstBothKindsOfLimit() {
+    node.setTenants(tenant().setMessagesPerSecond(1).build());
+    for (String owner : List.of("tenant", "client")) {
+      var broker =
+          BrokerGrpc.newBlockingStub(proxied("a", owner.equals("client") ? "1" : "0", "0"))
+              .withDeadlineAfter(TIMEOUT);
+
+      Rejection rejection = Rejection.of(() -> broker.publish(append(owner + ".a", 26)));
+
+      assertThat(rejection.reason()).isEqualTo("RATE_LIMITED");
+      assertThat(rejection.message()).startsWith(owner);
+    }
+  }
+
+  @Test
+  void throttledAppendsStayWholeAndInOrder() throws Exception {
+    var requests = open(proxied("a", "1000", "0"), "ordered");
+
+    requests.onNext(
+        frame("orders", 1).toBuilder()
+            .addMessages(append("orders", 900))
+            .addMessages(append("orders", 400))
+            .addMessages(message("orders", 0))
+            .build());
+
+    assertThat(take(4)).extracting(PublishResult::getId).containsExactly(1L, 901L, 1_301L, 1_302L);
+    assertThat(node.requests.throttled).hasValueGreaterThan(400);
+  }
+
+  private static PublishRequest append(String subject, int count) {
+    var messages = Collections.nCopies(count, AppendMessage.getDefaultInstance());
+    return PublishRequest.newBuilder()
+        .setAppend(Append.newBuilder().setSubject(subject).addAllMessages(messages))
+        .build();
   }
 
   @Test

@@ -18,7 +18,7 @@ enum Preset {
   /** The CI scenario for the database tier. The nodes must keep their default settings. */
   DATABASES(
       """
-      --storage=databases --security=envoy --shards=2 --workloads=publish,subscribe,original
+      --storage=databases --security=envoy --shards=2 --workloads=publish,subscribe,streams,original
       --faults=kill-leader,kill-cassandra,cassandra-outage,postgres-failover --operations=backup
       --disaster=disks-lost --rate=2 --interval=1 --rounds=1
       """,
@@ -36,7 +36,7 @@ enum Preset {
   /** Splits from 1 to 4 shards, with each kind of power failure in each phase of a split. */
   SPLIT(
       """
-      --workloads=publish,subscribe,wildcards,exactly-once --faults=power-during-split
+      --workloads=publish,subscribe,wildcards,streams,exactly-once --faults=power-during-split
       --shards=1 --rate=5 --interval=0 --rounds=2 --clusters=5
       """,
       ""),
@@ -69,7 +69,7 @@ enum Preset {
   PRODUCTION(
       """
       --storage=databases --cassandra-nodes=3 --security=envoy --shards=2
-      --workloads=publish,subscribe,wildcards,queue,retention,original
+      --workloads=publish,subscribe,wildcards,streams,queue,retention,original
       --faults=kill,kill-leader,pause,partition,lose-quorum,kill-worker,kill-cassandra,cassandra-outage,postgres-failover
       --operations=split,grow,drain,replace-disk
       --rate=5 --job-rate=20 --workers=1 --forget-after=120 --seconds=600

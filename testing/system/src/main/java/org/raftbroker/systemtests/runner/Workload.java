@@ -11,6 +11,8 @@ interface Workload extends AutoCloseable {
     /** Adds live, resuming, replaying and slow subscribers to {@link #PUBLISH}. */
     SUBSCRIBE,
     WILDCARDS,
+    /** Racing conditional appends, and reads that end. Needs the current release throughout. */
+    STREAMS,
     QUEUE,
     /** {@link #QUEUE}, with handlers that write to the application's own PostgreSQL. */
     EXACTLY_ONCE,
@@ -23,6 +25,7 @@ interface Workload extends AutoCloseable {
         case PUBLISH -> Optional.of(new PublishWorkload(testbed, seed));
         case SUBSCRIBE -> Optional.empty();
         case WILDCARDS -> Optional.of(new WildcardWorkload(testbed, seed));
+        case STREAMS -> Optional.of(new StreamWorkload(testbed));
         case QUEUE, EXACTLY_ONCE ->
             Optional.of(new QueueWorkload(testbed, this == EXACTLY_ONCE, seed));
         case RETENTION -> Optional.of(new RetentionWorkload(testbed, seed));

@@ -51,6 +51,8 @@ class BrokerctlGroupsTest {
       node.publish("ctl.jobs.a", "job" + i);
     }
     assertThat(ctl("groups create ctl-jobs --subjects ctl.jobs.> --batch-size 10 --lease 90s"))
+        .containsExactly("group ctl-jobs consumes ctl.jobs.>");
+    assertThat(ctl("groups describe ctl-jobs"))
         .contains("subjects: ctl.jobs.>", "batch size: 10", "lease: 90s", "max attempts: 10");
 
     assertThat(ctl("consume ctl-jobs --count 2 -q"))
