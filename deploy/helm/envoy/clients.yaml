@@ -198,22 +198,26 @@ resources:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
                     default_source_code:
                       inline_string: |
-                        local MESSAGE = "subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis"
-                        -- The fields at each depth. The keys of deeper objects are header names.
-                        local FIELDS = {Publish = {MESSAGE}, Broadcast = {MESSAGE}, PublishBatch = {"messages", MESSAGE},
-                                        PublishStream = {"messages resumedSubjects maxWaitMillis", MESSAGE}}
+                        -- Describes a JSON object: its fields, and the objects in some of them. Other objects hold headers.
+                        local function object(names, nested)
+                          local known = {}
+                          for name in names:gmatch("%a+") do
+                            known[name] = true
+                            if name ~= "expirationSeconds" then known[name:gsub("%u", "_%0"):lower()] = true end
+                          end
+                          return {names = names, known = known, nested = nested or {}}
+                        end
+                        local MESSAGE = object("subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis append",
+                                               {append = object("subject messages", {messages = object("body headers")})})
+                        local REQUESTS = {Publish = MESSAGE, Broadcast = MESSAGE, PublishBatch = object("messages", {messages = MESSAGE}),
+                                          PublishStream = object("messages resumedSubjects maxWaitMillis", {messages = MESSAGE})}
                         local MAX_VALUES = 200000
                         local NOT_JSON = '!"!"!' -- invalid both inside and outside a string
 
                         -- Returns a function that takes consecutive chunks, and returns the first problem. The transcoder checks the syntax.
-                        local function scanner(fields)
-                          local known, key, values, depth, at, in_string = {}, "", 0, 0, 1, false
-                          for level, names in ipairs(fields) do
-                            for name in names:gmatch("%a+") do
-                              known[name] = level
-                              if name ~= "expirationSeconds" then known[name:gsub("%u", "_%0"):lower()] = level end
-                            end
-                          end
+                        local function scanner(request)
+                          -- expected[depth] describes the objects at that depth of the current field.
+                          local expected, key, values, depth, at, in_string = {request}, "", 0, 0, 1, false
                           return function(json)
                             while at <= #json do
                               local found = json:find(in_string and '["\\]' or "[\"'{}:,]", at) or #json + 1
@@ -226,8 +230,9 @@ resources:
                               elseif char == "{" then key, depth = "", depth + 1
                               elseif char == "}" then depth = depth - 1
                               elseif char == "," then key, values = "", values + 1
-                              elseif char == ":" and fields[depth] and known[key] ~= depth then
-                                return "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. fields[depth]
+                              elseif char == ":" and expected[depth] and not expected[depth].known[key] then
+                                return "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. expected[depth].names
+                              elseif char == ":" then expected[depth + 1] = expected[depth] and expected[depth].nested[key]
                               end
                               if values > MAX_VALUES then
                                 return "the request has more than " .. MAX_VALUES .. " values; send smaller requests"
@@ -238,7 +243,7 @@ resources:
                         end
 
                         function envoy_on_request(call)
-                          local scan, problem = scanner(FIELDS[call:headers():get(":path"):match("%a*$")] or {}), nil
+                          local scan, problem = scanner(REQUESTS[call:headers():get(":path"):match("%a*$")]), nil
                           for chunk in call:bodyChunks() do
                             problem = problem or scan(chunk:getBytes(0, chunk:length()))
                             -- A script cannot respond once the headers have passed, so make the transcoder respond.

@@ -1,5 +1,7 @@
 package org.raftbroker.storage;
 
+import java.util.concurrent.TimeUnit;
+
 /**
  * A shard's archiving progress. Without an archive it stays {@link #NONE}.
  *
@@ -21,6 +23,12 @@ public record ArchiveState(
     boolean wasEmbedded) {
 
   public static final ArchiveState NONE = new ArchiveState(Incarnation.NONE, false);
+
+  /**
+   * With an archive, only messages that expire this soon get a row in the expiry index. The others
+   * are evicted at this age at the latest, and would leave stale index rows.
+   */
+  public static final long MAX_LOCAL_EXPIRY_MILLIS = TimeUnit.DAYS.toMillis(1);
 
   /**
    * Maximum number of assigned but unarchived IDs per shard. Must be identical on all replicas, so

@@ -6,6 +6,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.RetentionPlan;
@@ -21,6 +22,9 @@ import org.raftbroker.storage.SubjectState;
  *   <li>newer messages too, while the shard exceeds its disk budget;
  *   <li>messages that a group still needs, if a full pass did not free enough space.
  * </ol>
+ *
+ * <p>Messages that will expire are evicted after a day in any case, because the store would not
+ * remove them when they do.
  *
  * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
@@ -97,7 +101,11 @@ final class Evictor {
           known.state().stored().messages() == 0 ? null : reader.subject(known.subject());
       long fromId = state == null ? 1 : state.removableId() + 1;
       long toId =
-          state == null ? 0 : lastEvictableId(known.subject(), state, localBytes - batch.bytes());
+          state == null
+              ? 0
+              : Math.max(
+                  lastEvictableId(known.subject(), state, localBytes - batch.bytes()),
+                  lastOverdueId(known.subject(), state));
       searchNanos += context.nanoTime() - startNanos;
       if (fromId > toId || batch.add(known.subject(), fromId, toId) == toId) {
         countedBytes += state == null ? 0 : remainingBytes(state, Math.max(fromId, toId + 1));
@@ -132,6 +140,15 @@ final class Evictor {
     return isOverBudget && passesOverBudget > 1
         ? id
         : Math.min(id, RetentionPlan.settledId(subject, state, reader));
+  }
+
+  /** Returns the last message that may expire and is too old to stay in the store; 0 if none. */
+  private long lastOverdueId(Subject subject, SubjectState state) {
+    long id = Math.min(state.expiringId(), state.archivedId());
+    long keptFromMillis = context.nowMillis() - ArchiveState.MAX_LOCAL_EXPIRY_MILLIS;
+    return id <= state.removableId() || state.createdAtMillis() >= keptFromMillis
+        ? 0
+        : Math.min(id, reader.firstIdAtOrAfter(subject, keptFromMillis) - 1);
   }
 
   private long budgetBytes() {

@@ -38,7 +38,9 @@ import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ForwardedSubmissions;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.AppendBatch;
@@ -140,14 +142,16 @@ public final class TestNode implements AutoCloseable {
             InstantSource.system(),
             SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
-    replicas.forEach(replica -> replica.deliverTo(delivery));
     delivery.start();
     unused = new TestShard(directory.resolve(id + "-unused"));
-    // With several shards, group and pattern requests are only validated, not served.
+    // With several shards, group requests are only validated, not served.
     var scheduler = new SystemScheduler(loops.next());
     var served = isSecured ? replicas.get(0).shards : unused.shards;
     var dispatchers = new Dispatchers(served, InstantSource.system(), scheduler, 1 << 20, 24 << 20);
-    var matches = new PatternReader(unused.shards, scheduler);
+    var matches =
+        new PatternReader(
+            new ReplicatedShards(shards.layout(), n -> replicas.get(n).shard), scheduler);
+    replicas.forEach(replica -> replica.deliverTo(ApplyListener.all(delivery, matches)));
     var leaders = new LeaderRouter(id, shards, dispatchers, peers, scheduler);
     var groups = new GroupService(leaders, InstantSource.system());
     var patterns =

@@ -20,10 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.LocalReplica;
 import org.raftbroker.raft.ReplicatedShard;
@@ -96,6 +99,33 @@ class TieredStorageTest {
     archive.shortfall = null;
     run(10);
     assertThat(evictedId()).isEqualTo(3);
+  }
+
+  /**
+   * Regression test: a stuck group kept expired bodies on the disk beyond the deletion deadline.
+   */
+  @Test
+  void evictsExpiringMessagesAfterADayEvenIfAGroupNeedsThem() throws Exception {
+    var settings = LogGroupSettings.newBuilder().addSubjects(">").build();
+    replica.apply(
+        new Command.ReplaceGroup(
+            "stuck",
+            Group.NO_REVISION,
+            new Group("stuck", settings, 1, 1, 1, 1, 0, Progress.NONE)));
+    replica
+        .shard
+        .publish(List.of(new NewMessage(ORDERS, ByteString.EMPTY, 90_000, Map.of(), null)))
+        .join();
+    replica.publish(Stream.of("orders"));
+    run(40);
+    now = now.plus(Duration.ofHours(23));
+    run(40);
+    assertThat(evictedId()).isZero();
+
+    now = now.plus(Duration.ofHours(1));
+    run(40);
+
+    assertThat(evictedId()).isEqualTo(4);
   }
 
   @Test

@@ -9,7 +9,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.StampedLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -19,6 +18,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetention;
 import org.raftbroker.retention.Retention;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
@@ -49,12 +49,6 @@ public final class RocksShardStore implements AutoCloseable {
    * range-deleted.
    */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
-
-  /**
-   * With an archive, only messages that expire this soon get a row in the expiry index. Other
-   * messages are evicted before they expire, and would leave stale index rows.
-   */
-  private static final long MAX_LOCAL_EXPIRY_MILLIS = TimeUnit.DAYS.toMillis(1);
 
   final Database db;
   private final RocksShardView view = new RocksShardView(this);
@@ -388,7 +382,8 @@ public final class RocksShardStore implements AutoCloseable {
     return message.expiresAtMillis() != 0
         && (!changes.archive().open()
             || (changes.archive().isTiered(position.level())
-                && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
+                && message.expiresAtMillis() - changes.timeMillis()
+                    <= ArchiveState.MAX_LOCAL_EXPIRY_MILLIS));
   }
 
   /**

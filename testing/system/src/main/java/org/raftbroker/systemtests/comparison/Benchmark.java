@@ -21,6 +21,9 @@ public enum Benchmark {
   REPLAY_SUBJECT(Workload.OUTSTANDING_4096, 1),
   REPLAY_WILDCARD(Workload.MANY_SUBJECTS, 1),
   REPLAY_INTERLEAVED(Workload.MANY_SUBJECTS, 1),
+  STREAM_PUBLISH(Workload.WRITERS, 3),
+  STREAM_APPEND(Workload.WRITERS, 3),
+  STREAM_LOAD(Workload.WRITERS, 1),
   QUEUE_PEAK(Workload.MANY_SUBJECTS, 3),
   QUEUE_LATENCY(Workload.STEADY_1000, 3),
   COLD(Workload.STEADY_1000, 0),
@@ -67,6 +70,7 @@ public enum Benchmark {
       case CALLERS, LATENCY -> !contender.evictsAtOnce();
       case ARCHIVE_SUBJECT, ARCHIVE_SUBJECTS -> contender.evictsAtOnce();
       case REPLAY_SUBJECT -> contender != Contender.PRODUCTION;
+      case STREAM_APPEND, STREAM_LOAD -> isEmbedded && contender != Contender.PREVIOUS;
       // With databases, a short, heavy load would only fill the archive backlog.
       default -> isEmbedded;
     };

@@ -5,13 +5,18 @@ import io.nats.client.Dispatcher;
 import io.nats.client.JetStream;
 import io.nats.client.JetStreamApiException;
 import io.nats.client.JetStreamSubscription;
+import io.nats.client.Message;
+import io.nats.client.NUID;
 import io.nats.client.Nats;
 import io.nats.client.Options;
 import io.nats.client.PublishOptions;
 import io.nats.client.PushSubscribeOptions;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.DeliverPolicy;
+import io.nats.client.api.PublishAck;
 import io.nats.client.api.StreamConfiguration;
+import io.nats.client.impl.Headers;
+import io.nats.client.support.NatsJetStreamConstants;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -23,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -132,6 +138,7 @@ final class NatsServers implements Servers {
             .name(STREAM)
             .subjects(Load.SUBJECTS + ">")
             .replicas(COUNT)
+            .allowAtomicPublish()
             .build();
     return connection.jetStreamManagement().addStream(stream).getClusterInfo().getLeader() != null;
   }
@@ -171,6 +178,64 @@ final class NatsServers implements Servers {
         key.isEmpty()
             ? stream.publishAsync(subject, body)
             : stream.publishAsync(subject, body, PublishOptions.builder().messageId(key).build());
+  }
+
+  /** Uses atomic batches, for which the Java client has no method. */
+  @Override
+  public Appending appender(int server) throws IOException, InterruptedException {
+    Connection connection = connect(url(server));
+    return (subject, expectedLastId, bodies) -> {
+      String batch = NUID.nextGlobal();
+      int last = bodies.size() - 1;
+      for (int i = 0; i < last; i++) {
+        connection.publish(subject, batchHeaders(batch, i, expectedLastId), bodies.get(i));
+      }
+      Headers commit =
+          batchHeaders(batch, last, expectedLastId)
+              .put(NatsJetStreamConstants.NATS_BATCH_COMMIT_HDR, "1");
+      return connection.request(subject, commit, bodies.get(last)).thenApply(NatsServers::sequence);
+    };
+  }
+
+  private static Headers batchHeaders(String batch, int index, long expectedLastId) {
+    Headers headers =
+        new Headers()
+            .put(NatsJetStreamConstants.NATS_BATCH_ID_HDR, batch)
+            .put(NatsJetStreamConstants.NATS_BATCH_SEQUENCE_HDR, Integer.toString(index + 1));
+    return index > 0
+        ? headers
+        : headers.put(
+            NatsJetStreamConstants.EXPECTED_LAST_SUB_SEQ_HDR, Long.toString(expectedLastId));
+  }
+
+  private static long sequence(Message acknowledgement) {
+    try {
+      return new PublishAck(acknowledgement).getSeqno();
+    } catch (IOException | JetStreamApiException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  @Override
+  public long load(int server, String subject)
+      throws IOException, InterruptedException, JetStreamApiException {
+    Connection connection = readers.get(server);
+    JetStreamSubscription subscription =
+        connection.jetStream().subscribe(subject, ordered(DeliverPolicy.All));
+    long count = 1;
+    while (subscription.nextMessage(START_TIMEOUT).metaData().pendingCount() > 0) {
+      count++;
+    }
+    subscription.unsubscribe();
+    deleteConsumer(connection, subscription.getConsumerName());
+    return count;
+  }
+
+  private static PushSubscribeOptions ordered(DeliverPolicy start) {
+    return PushSubscribeOptions.builder().stream(STREAM)
+        .ordered(true)
+        .configuration(ConsumerConfiguration.builder().deliverPolicy(start).build())
+        .build();
   }
 
   @Override
@@ -224,15 +289,7 @@ final class NatsServers implements Servers {
     JetStreamSubscription subscription =
         connection
             .jetStream()
-            .subscribe(
-                subject,
-                dispatcher,
-                message -> onMessage.run(),
-                false,
-                PushSubscribeOptions.builder().stream(STREAM)
-                    .ordered(true)
-                    .configuration(ConsumerConfiguration.builder().deliverPolicy(start).build())
-                    .build());
+            .subscribe(subject, dispatcher, message -> onMessage.run(), false, ordered(start));
     return () -> {
       connection.closeDispatcher(dispatcher);
       deleteConsumer(connection, subscription.getConsumerName());

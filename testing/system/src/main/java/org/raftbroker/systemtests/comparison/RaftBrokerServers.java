@@ -12,6 +12,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
@@ -20,6 +21,7 @@ import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.GroupSettings;
@@ -117,6 +119,24 @@ final class RaftBrokerServers implements Servers {
   public Publishing caller(int server) {
     BrokerClient client = clients.get(server);
     return (subject, body, key) -> client.publish(request(subject, body, key));
+  }
+
+  @Override
+  public Appending appender(int server) {
+    return (subject, expectedLastId, bodies) ->
+        clients
+            .get(server)
+            .append(
+                subject,
+                expectedLastId,
+                bodies.stream().map(UnsafeByteOperations::unsafeWrap).toList());
+  }
+
+  @Override
+  public long load(int server, String subject) throws InterruptedException {
+    try (Stream<MessageResponse> messages = readers.get(server).read(subject)) {
+      return messages.count();
+    }
   }
 
   /** Uses plain gRPC, because the Java client would switch to the leader. */

@@ -22,6 +22,9 @@ enum Row {
   BODIES_1_KIB("4,096 in flight, 1 KiB", "%,.0f/s", true),
   RANDOM_KEYS("4,096 in flight, UUIDs as idempotency keys", "%,.0f/s", true),
   MANY_SUBJECTS("4,096 in flight, 1,000 subjects", "%,.0f/s", true),
+  STREAM_PUBLISHES("30 writers, 10,000 subjects, single publishes", "%,.0f/s", true),
+  STREAM_APPENDS("the same, conditional appends of 3 events", "%,.0f/s", true),
+  STREAM_LOAD("loading a stream of 100 events, mean", "%.1f ms", false),
   QUEUE_P50("work queue at 1,000/s, publish to handler, p50", "%.1f ms", false),
   QUEUE_P99("work queue at 1,000/s, publish to handler, p99", "%.1f ms", false),
   QUEUE_JOBS("work queue, 4,096 jobs in flight", "%,.0f/s", true),
@@ -79,6 +82,9 @@ enum Row {
       case REPLAY_SUBJECT -> Map.of(REPLAY_SUBJECT, sample.deliveredPerSecond());
       case REPLAY_WILDCARD -> Map.of(REPLAY_WILDCARD, sample.deliveredPerSecond());
       case REPLAY_INTERLEAVED -> Map.of(REPLAY_INTERLEAVED, sample.deliveredPerSecond());
+      case STREAM_PUBLISH -> Map.of(STREAM_PUBLISHES, rate);
+      case STREAM_APPEND -> Map.of(STREAM_APPENDS, rate);
+      case STREAM_LOAD -> Map.of(STREAM_LOAD, 1_000 / rate);
       case QUEUE_PEAK -> Map.of(QUEUE_JOBS, rate);
       case QUEUE_LATENCY -> Map.of(QUEUE_P50, sample.millis(50), QUEUE_P99, sample.millis(99));
       case COLD -> Map.of(P99_WHEN_COLD, sample.millis(99));

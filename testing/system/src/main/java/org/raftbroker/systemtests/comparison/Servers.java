@@ -24,6 +24,12 @@ interface Servers extends AutoCloseable {
     CompletableFuture<?> publish(String subject, byte[] body, String key) throws Exception;
   }
 
+  interface Appending {
+    /** Stores the bodies atomically unless the subject has changed, and returns the last ID. */
+    CompletableFuture<Long> append(String subject, long expectedLastId, List<byte[]> bodies)
+        throws Exception;
+  }
+
   /** A subscriber that receives every message of one subject until it is closed. */
   interface Subscriber extends AutoCloseable {
     @Override
@@ -40,6 +46,9 @@ interface Servers extends AutoCloseable {
   /** Returns a publisher for a synchronous caller. Closed with the servers. */
   Publishing caller(int server) throws Exception;
 
+  /** Returns an appender for a synchronous caller. Closed with the servers. */
+  Appending appender(int server) throws Exception;
+
   /** Returns a publisher pinned to one server, even a follower. Closed with the servers. */
   default Publishing pinnedPublisher(int server) throws Exception {
     return caller(server);
@@ -53,6 +62,9 @@ interface Servers extends AutoCloseable {
 
   /** Subscribes to a subject or wildcard from its first message. */
   Subscriber replay(int server, String subjects, Runnable onMessage) throws Exception;
+
+  /** Reads a subject to its end, and returns the number of messages. */
+  long load(int server, String subject) throws Exception;
 
   /**
    * Creates a replicated, unordered work queue with one worker per server. Workers acknowledge each

@@ -45,6 +45,10 @@ final class Trials {
       case REPLAY_INTERLEAVED -> stored(workload, INTERLEAVED)::replayBySubject;
       case ARCHIVE_SUBJECT, ARCHIVE_SUBJECTS ->
           duration -> backlog(workload, ARCHIVED).store(publisher);
+      case STREAM_PUBLISH ->
+          writing(workload, EventStreams.separated(publishers(workload), "publisher"));
+      case STREAM_APPEND -> writing(workload, new EventStreams(servers, workload).writers());
+      case STREAM_LOAD -> new EventStreams(servers, workload).loading();
       case QUEUE_PEAK, QUEUE_LATENCY -> duration -> runJobs(workload, duration);
       // These benchmarks must count every message.
       case LARGE, COLD, WRITES -> publishing(workload, Duration.ZERO);
@@ -54,6 +58,10 @@ final class Trials {
 
   private Trial publishing(Workload workload, Duration rampUp) {
     return duration -> new Load(servers, workload).run(publishers(workload), rampUp, duration);
+  }
+
+  private Trial writing(Workload workload, List<Publishing> writers) {
+    return duration -> new Load(servers, workload).run(writers, RAMP_UP, duration);
   }
 
   private Sample runJobs(Workload workload, Duration duration) throws Exception {

@@ -30,6 +30,10 @@ record Workload(
   static final Workload STEADY_1000 = steady(1000, SMALL);
   static final Workload STEADY_LARGE = steady(500, LARGE);
   static final Workload CALLERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 24, 0, false);
+
+  /** Each caller has this many subjects of its own, 10,020 in total. */
+  static final Workload WRITERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 334, 0, false);
+
   static final Workload OUTSTANDING_512 = publisher(512, SMALL);
   static final Workload OUTSTANDING_4096 = publisher(4096, SMALL);
   static final Workload BODIES_1_KIB = publisher(4096, 1 << 10);

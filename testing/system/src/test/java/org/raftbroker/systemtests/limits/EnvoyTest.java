@@ -649,6 +649,31 @@ class EnvoyTest {
     }
   }
 
+  @Test
+  void jsonClientsCanUseEventStreams(LocalCluster cluster)
+      throws IOException, InterruptedException {
+    String append =
+        """
+        {"append": {"subject": "envoy.events", "messages": [{"headers": {"data": "1"}}, {"body": "aGk="}]},
+         "expectedLastId": 0}""";
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+
+      assertThat(post(http, json(envoy, "Publish", append.replace("body", "data"))).body())
+          .contains("unknown field 'data'; use one of: body headers");
+      assertThat(post(http, json(envoy, "Publish", append)).body()).contains("\"id\":\"2\"");
+      assertThat(post(http, json(envoy, "PublishBatch", "{\"messages\": [" + append + "]}")).body())
+          .contains("the last ID of");
+      assertThat(
+              post(http, json(envoy, "Fetch", "{\"subject\": \"envoy.events\", \"last\": true}"))
+                  .body())
+          .contains("aGk=");
+      String read = "{\"subject\": \"envoy.events\", \"fromEarliest\": true, \"endAtHead\": true}";
+      assertThat(post(http, json(envoy, "Subscribe", read)).body())
+          .containsSubsequence("aGk=", "caughtUp");
+    }
+  }
+
   private static HttpRequest.Builder json(Envoy envoy, String method, String body) {
     return HttpRequest.newBuilder(envoy.uri("/broker.Broker/" + method))
         .header("content-type", "application/json")

@@ -55,6 +55,7 @@ public final class Browser implements AutoCloseable {
         "--disable-dev-shm-usage",
         "--disable-component-update",
         "--hide-scrollbars",
+        "--log-net-log=" + log.resolveSibling("network.json"), // says why a request was aborted
         "--user-data-dir=" + directory.resolve("chromium"));
     options.addArguments(arguments);
     options.setCapability(ChromeOptions.LOGGING_PREFS, Map.of(LogType.BROWSER, "ALL"));
