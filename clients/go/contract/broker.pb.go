@@ -15,7 +15,8 @@
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
 //   PERMISSION_DENIED   SUBJECT_RESERVED (a subject that starts with '$')
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
-//   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the subject's head), LEASE_LOST, SETTLED_OUT_OF_ORDER
+//   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the ID of the subject's last message), LEASE_LOST,
+//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
@@ -112,7 +113,7 @@ func (x Settlement_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Settlement_Action.Descriptor instead.
 func (Settlement_Action) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24, 0}
 }
 
 // Why a worker is idle. If shards report different reasons, the highest value applies.
@@ -191,7 +192,7 @@ func (x GroupStatus_Idle) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Idle.Descriptor instead.
 func (GroupStatus_Idle) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30, 0}
 }
 
 // A broker limit that holds back ready messages. If shards report different limits, the highest value applies.
@@ -251,7 +252,7 @@ func (x GroupStatus_Limit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Limit.Descriptor instead.
 func (GroupStatus_Limit) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28, 1}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30, 1}
 }
 
 type PublishRequest struct {
@@ -271,16 +272,22 @@ type PublishRequest struct {
 	// generate a key for every message, use "#", a unique prefix and a counter ("#kXb9-1", "#kXb9-2", …), which nodes
 	// store compactly.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// Makes the publish conditional: it succeeds only if this is the subject's highest ID. Use 0 to require an unused
-	// subject. On a mismatch, the publish fails with FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A retry with the same
-	// idempotency_key returns the original ID. Not supported by Broadcast.
+	// Makes the publish conditional: it succeeds only if the subject has no message after this ID. Use the ID of the last
+	// message that you have read, or 0 if there is none. Reserved IDs cause no conflict (below feature level 5, they do).
+	// The publish also fails if the ID has not been assigned, or if a disaster recovery may have lost its message. The
+	// error is FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A retry with the same idempotency_key returns the original ID.
+	// Not supported by Broadcast.
 	ExpectedLastId *int64 `protobuf:"varint,6,opt,name=expected_last_id,json=expectedLastId,proto3,oneof" json:"expected_last_id,omitempty"`
 	// The delivery delay. Groups deliver the message no earlier than this many milliseconds after its acceptance; at most
 	// 366 days. In an ordered group, later messages of the subject wait for it. Subscribe and Fetch return it
 	// immediately. Not supported by Broadcast.
 	DeliverAfterMillis int64 `protobuf:"varint,7,opt,name=deliver_after_millis,json=deliverAfterMillis,proto3" json:"deliver_after_millis,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Publishes several messages atomically: all get consecutive IDs, or none is stored. The result is the last of these
+	// IDs. Leave subject, body and headers empty; the other fields apply to the append as a whole. Requires feature
+	// level 5. Nodes before 1.4 reject an append with SUBJECT_INVALID. Not supported by Broadcast.
+	Append        *Append `protobuf:"bytes,8,opt,name=append,proto3" json:"append,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PublishRequest) Reset() {
@@ -362,6 +369,123 @@ func (x *PublishRequest) GetDeliverAfterMillis() int64 {
 	return 0
 }
 
+func (x *PublishRequest) GetAppend() *Append {
+	if x != nil {
+		return x.Append
+	}
+	return nil
+}
+
+// Messages that are stored together in one subject. Encoded, an append may have 4 MiB (setting limits.maxBodyBytes).
+// Subscribers and groups receive ordinary messages.
+type Append struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subject to publish to.
+	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// 1 to 1,000 messages, in ID order.
+	Messages      []*AppendMessage `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Append) Reset() {
+	*x = Append{}
+	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Append) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Append) ProtoMessage() {}
+
+func (x *Append) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Append.ProtoReflect.Descriptor instead.
+func (*Append) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Append) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Append) GetMessages() []*AppendMessage {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+type AppendMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The payload; see PublishRequest.body.
+	Body []byte `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
+	// See PublishRequest.headers.
+	Headers       map[string]string `protobuf:"bytes,2,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendMessage) Reset() {
+	*x = AppendMessage{}
+	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendMessage) ProtoMessage() {}
+
+func (x *AppendMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
+func (*AppendMessage) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AppendMessage) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *AppendMessage) GetHeaders() map[string]string {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
 type PublishResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The message ID: 1, 2, 3, … per subject, identical on every node. A subject's first ID may be above 1, for example
@@ -377,7 +501,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	mi := &file_raftbroker_broker_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +513,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	mi := &file_raftbroker_broker_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +526,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{1}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PublishResponse) GetId() int64 {
@@ -428,7 +552,7 @@ type PublishBatchRequest struct {
 
 func (x *PublishBatchRequest) Reset() {
 	*x = PublishBatchRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	mi := &file_raftbroker_broker_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +564,7 @@ func (x *PublishBatchRequest) String() string {
 func (*PublishBatchRequest) ProtoMessage() {}
 
 func (x *PublishBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	mi := &file_raftbroker_broker_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +577,7 @@ func (x *PublishBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishBatchRequest.ProtoReflect.Descriptor instead.
 func (*PublishBatchRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{2}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PublishBatchRequest) GetMessages() []*PublishRequest {
@@ -473,7 +597,7 @@ type PublishBatchResponse struct {
 
 func (x *PublishBatchResponse) Reset() {
 	*x = PublishBatchResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[3]
+	mi := &file_raftbroker_broker_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +609,7 @@ func (x *PublishBatchResponse) String() string {
 func (*PublishBatchResponse) ProtoMessage() {}
 
 func (x *PublishBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[3]
+	mi := &file_raftbroker_broker_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +622,7 @@ func (x *PublishBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishBatchResponse.ProtoReflect.Descriptor instead.
 func (*PublishBatchResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{3}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PublishBatchResponse) GetResults() []*PublishResult {
@@ -524,7 +648,7 @@ type PublishStreamRequest struct {
 
 func (x *PublishStreamRequest) Reset() {
 	*x = PublishStreamRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[4]
+	mi := &file_raftbroker_broker_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +660,7 @@ func (x *PublishStreamRequest) String() string {
 func (*PublishStreamRequest) ProtoMessage() {}
 
 func (x *PublishStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[4]
+	mi := &file_raftbroker_broker_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +673,7 @@ func (x *PublishStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishStreamRequest.ProtoReflect.Descriptor instead.
 func (*PublishStreamRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{4}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PublishStreamRequest) GetMessages() []*PublishRequest {
@@ -589,7 +713,7 @@ type PublishStreamResponse struct {
 
 func (x *PublishStreamResponse) Reset() {
 	*x = PublishStreamResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[5]
+	mi := &file_raftbroker_broker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +725,7 @@ func (x *PublishStreamResponse) String() string {
 func (*PublishStreamResponse) ProtoMessage() {}
 
 func (x *PublishStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[5]
+	mi := &file_raftbroker_broker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +738,7 @@ func (x *PublishStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishStreamResponse.ProtoReflect.Descriptor instead.
 func (*PublishStreamResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{5}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PublishStreamResponse) GetResults() []*PublishResult {
@@ -653,7 +777,7 @@ type PublishResult struct {
 
 func (x *PublishResult) Reset() {
 	*x = PublishResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[6]
+	mi := &file_raftbroker_broker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +789,7 @@ func (x *PublishResult) String() string {
 func (*PublishResult) ProtoMessage() {}
 
 func (x *PublishResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[6]
+	mi := &file_raftbroker_broker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +802,7 @@ func (x *PublishResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResult.ProtoReflect.Descriptor instead.
 func (*PublishResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{6}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PublishResult) GetId() int64 {
@@ -716,20 +840,25 @@ type SubscribeRequest struct {
 	//	*SubscribeRequest_FromPosition
 	Start isSubscribeRequest_Start `protobuf_oneof:"start"`
 	// Requests progress frames. A progress frame is a MessageResponse with only `progress` set, ordered with the
-	// messages. The server sends one when the stream has caught up with the head, and then at least every 10 s while it
-	// stays caught up. For a pattern, the first frame is a progress frame, so that the client always has a position.
+	// messages. The server sends one when the stream has caught up (see Progress.caught_up), and then at least every 10 s
+	// while it stays caught up. A pattern also receives progress frames before it has caught up, starting with the first
+	// frame, so that the client always has a recent position.
 	Progress bool `protobuf:"varint,5,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Improves rollback detection when resuming with from_id. Set it to the published_at_millis of the last message
 	// received. If a Rollback arrived after that message, use its recovery_point_millis instead. Use 0 if the subscriber
 	// has received neither. If absent, the broker assumes that the subscriber has received the message before from_id.
 	LastReceivedMillis *int64 `protobuf:"varint,7,opt,name=last_received_millis,json=lastReceivedMillis,proto3,oneof" json:"last_received_millis,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Ends the stream with status OK once it has caught up; see Progress.caught_up. The stream carries no broadcasts, and
+	// its only progress frames are rollback notices and a last frame with caught_up. Nodes before 1.4 ignore this field;
+	// any other progress frame reveals such a node.
+	EndAtHead     bool `protobuf:"varint,8,opt,name=end_at_head,json=endAtHead,proto3" json:"end_at_head,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[7]
+	mi := &file_raftbroker_broker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -741,7 +870,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[7]
+	mi := &file_raftbroker_broker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -754,7 +883,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{7}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SubscribeRequest) GetSubject() string {
@@ -819,6 +948,13 @@ func (x *SubscribeRequest) GetLastReceivedMillis() int64 {
 		return *x.LastReceivedMillis
 	}
 	return 0
+}
+
+func (x *SubscribeRequest) GetEndAtHead() bool {
+	if x != nil {
+		return x.EndAtHead
+	}
+	return false
 }
 
 type isSubscribeRequest_Start interface {
@@ -888,7 +1024,7 @@ type MessageResponse struct {
 
 func (x *MessageResponse) Reset() {
 	*x = MessageResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[8]
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +1036,7 @@ func (x *MessageResponse) String() string {
 func (*MessageResponse) ProtoMessage() {}
 
 func (x *MessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[8]
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +1049,7 @@ func (x *MessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageResponse.ProtoReflect.Descriptor instead.
 func (*MessageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{8}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MessageResponse) GetBody() []byte {
@@ -1000,14 +1136,17 @@ type Progress struct {
 	HeadId int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
 	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages
 	// of the affected subjects, and does not mean that the stream has reached the head. The subscription continues.
-	Rollback      *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	Rollback *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	// Set in one frame of each stream. By then, the stream has delivered every message from its start position that was
+	// acknowledged before the call began, on any node. The frame never interrupts an append. It requires a quorum.
+	CaughtUp      bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_raftbroker_broker_proto_msgTypes[9]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1158,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[9]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1171,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{9}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Progress) GetHeadId() int64 {
@@ -1049,6 +1188,13 @@ func (x *Progress) GetRollback() *Rollback {
 	return nil
 }
 
+func (x *Progress) GetCaughtUp() bool {
+	if x != nil {
+		return x.CaughtUp
+	}
+	return false
+}
+
 type Rollback struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The recovery point, in milliseconds since the Unix epoch. Messages published between this time and the recovery
@@ -1060,7 +1206,7 @@ type Rollback struct {
 
 func (x *Rollback) Reset() {
 	*x = Rollback{}
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1218,7 @@ func (x *Rollback) String() string {
 func (*Rollback) ProtoMessage() {}
 
 func (x *Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1231,7 @@ func (x *Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
 func (*Rollback) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Rollback) GetRecoveryPointMillis() int64 {
@@ -1105,7 +1251,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1263,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1276,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MessageBatch) GetMessages() []*MessageResponse {
@@ -1143,15 +1289,18 @@ func (x *MessageBatch) GetMessages() []*MessageResponse {
 type FetchRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// The ID of the message to fetch. Must be at least 1.
-	Id            int64 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	// The ID of the message to fetch. Must be at least 1, or 0 with `last`.
+	Id int64 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	// Fetches the subject's last message instead. Fails with NOT_FOUND if the subject has no message, or if the last one
+	// has expired or was removed; an earlier message is never returned in its place.
+	Last          bool `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1312,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1325,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FetchRequest) GetSubject() string {
@@ -1193,6 +1342,13 @@ func (x *FetchRequest) GetId() int64 {
 	return 0
 }
 
+func (x *FetchRequest) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
 type BroadcastResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Always true in a successful response.
@@ -1207,7 +1363,7 @@ type BroadcastResponse struct {
 
 func (x *BroadcastResponse) Reset() {
 	*x = BroadcastResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1219,7 +1375,7 @@ func (x *BroadcastResponse) String() string {
 func (*BroadcastResponse) ProtoMessage() {}
 
 func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1232,7 +1388,7 @@ func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BroadcastResponse) GetAck() bool {
@@ -1267,7 +1423,7 @@ type IncIdxRequest struct {
 
 func (x *IncIdxRequest) Reset() {
 	*x = IncIdxRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1435,7 @@ func (x *IncIdxRequest) String() string {
 func (*IncIdxRequest) ProtoMessage() {}
 
 func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1448,7 @@ func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxRequest.ProtoReflect.Descriptor instead.
 func (*IncIdxRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *IncIdxRequest) GetSubject() string {
@@ -1319,7 +1475,7 @@ type IncIdxResponse struct {
 
 func (x *IncIdxResponse) Reset() {
 	*x = IncIdxResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1487,7 @@ func (x *IncIdxResponse) String() string {
 func (*IncIdxResponse) ProtoMessage() {}
 
 func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1500,7 @@ func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxResponse.ProtoReflect.Descriptor instead.
 func (*IncIdxResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *IncIdxResponse) GetNewIdx() int64 {
@@ -1383,7 +1539,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1551,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1564,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Worker) GetGroup() string {
@@ -1478,7 +1634,7 @@ type ConsumeRequest struct {
 
 func (x *ConsumeRequest) Reset() {
 	*x = ConsumeRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1490,7 +1646,7 @@ func (x *ConsumeRequest) String() string {
 func (*ConsumeRequest) ProtoMessage() {}
 
 func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1503,7 +1659,7 @@ func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeRequest.ProtoReflect.Descriptor instead.
 func (*ConsumeRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ConsumeRequest) GetWorker() *Worker {
@@ -1558,7 +1714,7 @@ type ConsumeResponse struct {
 
 func (x *ConsumeResponse) Reset() {
 	*x = ConsumeResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1726,7 @@ func (x *ConsumeResponse) String() string {
 func (*ConsumeResponse) ProtoMessage() {}
 
 func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1739,7 @@ func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ConsumeResponse) GetBatches() []*Batch {
@@ -1640,7 +1796,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1652,7 +1808,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1665,7 +1821,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Batch) GetMessages() []*LeasedMessage {
@@ -1701,7 +1857,7 @@ type LeasedMessage struct {
 
 func (x *LeasedMessage) Reset() {
 	*x = LeasedMessage{}
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1869,7 @@ func (x *LeasedMessage) String() string {
 func (*LeasedMessage) ProtoMessage() {}
 
 func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1882,7 @@ func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasedMessage.ProtoReflect.Descriptor instead.
 func (*LeasedMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LeasedMessage) GetLease() *Lease {
@@ -1766,7 +1922,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1934,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1947,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Lease) GetSubject() string {
@@ -1839,7 +1995,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +2007,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +2020,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Settlement) GetLease() *Lease {
@@ -1920,7 +2076,7 @@ type PullRequest struct {
 
 func (x *PullRequest) Reset() {
 	*x = PullRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2088,7 @@ func (x *PullRequest) String() string {
 func (*PullRequest) ProtoMessage() {}
 
 func (x *PullRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2101,7 @@ func (x *PullRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
 func (*PullRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PullRequest) GetGroup() string {
@@ -1996,7 +2152,7 @@ type PullResponse struct {
 
 func (x *PullResponse) Reset() {
 	*x = PullResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2008,7 +2164,7 @@ func (x *PullResponse) String() string {
 func (*PullResponse) ProtoMessage() {}
 
 func (x *PullResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2021,7 +2177,7 @@ func (x *PullResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullResponse.ProtoReflect.Descriptor instead.
 func (*PullResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PullResponse) GetBatches() []*Batch {
@@ -2049,7 +2205,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2061,7 +2217,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2074,7 +2230,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SettleRequest) GetGroup() string {
@@ -2101,7 +2257,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2269,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2282,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SettleResponse) GetResults() []*SettleResult {
@@ -2152,7 +2308,7 @@ type SettleResult struct {
 
 func (x *SettleResult) Reset() {
 	*x = SettleResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[27]
+	mi := &file_raftbroker_broker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2320,7 @@ func (x *SettleResult) String() string {
 func (*SettleResult) ProtoMessage() {}
 
 func (x *SettleResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[27]
+	mi := &file_raftbroker_broker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2333,7 @@ func (x *SettleResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResult.ProtoReflect.Descriptor instead.
 func (*SettleResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{27}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SettleResult) GetToken() uint64 {
@@ -2220,7 +2376,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_raftbroker_broker_proto_msgTypes[28]
+	mi := &file_raftbroker_broker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2388,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[28]
+	mi := &file_raftbroker_broker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2401,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupStatus) GetIdleBecause() GroupStatus_Idle {
@@ -2294,7 +2450,7 @@ var File_raftbroker_broker_proto protoreflect.FileDescriptor
 
 const file_raftbroker_broker_proto_rawDesc = "" +
 	"\n" +
-	"\x17raftbroker/broker.proto\x12\x06broker\x1a\x17google/rpc/status.proto\"\x86\x03\n" +
+	"\x17raftbroker/broker.proto\x12\x06broker\x1a\x17google/rpc/status.proto\"\xae\x03\n" +
 	"\x0ePublishRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12,\n" +
@@ -2302,11 +2458,21 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\aheaders\x18\x04 \x03(\v2#.broker.PublishRequest.HeadersEntryR\aheaders\x12'\n" +
 	"\x0fidempotency_key\x18\x05 \x01(\tR\x0eidempotencyKey\x12-\n" +
 	"\x10expected_last_id\x18\x06 \x01(\x03H\x00R\x0eexpectedLastId\x88\x01\x01\x120\n" +
-	"\x14deliver_after_millis\x18\a \x01(\x03R\x12deliverAfterMillis\x1a:\n" +
+	"\x14deliver_after_millis\x18\a \x01(\x03R\x12deliverAfterMillis\x12&\n" +
+	"\x06append\x18\b \x01(\v2\x0e.broker.AppendR\x06append\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
-	"\x11_expected_last_id\"9\n" +
+	"\x11_expected_last_id\"U\n" +
+	"\x06Append\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x121\n" +
+	"\bmessages\x18\x02 \x03(\v2\x15.broker.AppendMessageR\bmessages\"\x9d\x01\n" +
+	"\rAppendMessage\x12\x12\n" +
+	"\x04body\x18\x01 \x01(\fR\x04body\x12<\n" +
+	"\aheaders\x18\x02 \x03(\v2\".broker.AppendMessage.HeadersEntryR\aheaders\x1a:\n" +
+	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"9\n" +
 	"\x0fPublishResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"I\n" +
@@ -2325,7 +2491,7 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\rPublishResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
-	"\bsequence\x18\x03 \x01(\x03R\bsequence\"\xb6\x02\n" +
+	"\bsequence\x18\x03 \x01(\x03R\bsequence\"\xd6\x02\n" +
 	"\x10SubscribeRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x19\n" +
 	"\afrom_id\x18\x02 \x01(\x03H\x00R\x06fromId\x12*\n" +
@@ -2333,7 +2499,8 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\rfrom_earliest\x18\x04 \x01(\bH\x00R\ffromEarliest\x12%\n" +
 	"\rfrom_position\x18\x06 \x01(\fH\x00R\ffromPosition\x12\x1a\n" +
 	"\bprogress\x18\x05 \x01(\bR\bprogress\x125\n" +
-	"\x14last_received_millis\x18\a \x01(\x03H\x01R\x12lastReceivedMillis\x88\x01\x01B\a\n" +
+	"\x14last_received_millis\x18\a \x01(\x03H\x01R\x12lastReceivedMillis\x88\x01\x01\x12\x1e\n" +
+	"\vend_at_head\x18\b \x01(\bR\tendAtHeadB\a\n" +
 	"\x05startB\x17\n" +
 	"\x15_last_received_millis\"\xda\x03\n" +
 	"\x0fMessageResponse\x12\x12\n" +
@@ -2352,17 +2519,19 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\bposition\x18\v \x01(\fR\bposition\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Q\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"n\n" +
 	"\bProgress\x12\x17\n" +
 	"\ahead_id\x18\x01 \x01(\x03R\x06headId\x12,\n" +
-	"\brollback\x18\x02 \x01(\v2\x10.broker.RollbackR\brollback\">\n" +
+	"\brollback\x18\x02 \x01(\v2\x10.broker.RollbackR\brollback\x12\x1b\n" +
+	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\">\n" +
 	"\bRollback\x122\n" +
 	"\x15recovery_point_millis\x18\x01 \x01(\x03R\x13recoveryPointMillis\"C\n" +
 	"\fMessageBatch\x123\n" +
-	"\bmessages\x18\x01 \x03(\v2\x17.broker.MessageResponseR\bmessages\"8\n" +
+	"\bmessages\x18\x01 \x03(\v2\x17.broker.MessageResponseR\bmessages\"L\n" +
 	"\fFetchRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x03R\x02id\"l\n" +
+	"\x02id\x18\x02 \x01(\x03R\x02id\x12\x12\n" +
+	"\x04last\x18\x04 \x01(\bR\x04last\"l\n" +
 	"\x11BroadcastResponse\x12\x10\n" +
 	"\x03ack\x18\x01 \x01(\bR\x03ack\x12\x18\n" +
 	"\areached\x18\x02 \x01(\x05R\areached\x12+\n" +
@@ -2498,102 +2667,108 @@ func file_raftbroker_broker_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_broker_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_raftbroker_broker_proto_goTypes = []any{
 	(Settlement_Action)(0),        // 0: broker.Settlement.Action
 	(GroupStatus_Idle)(0),         // 1: broker.GroupStatus.Idle
 	(GroupStatus_Limit)(0),        // 2: broker.GroupStatus.Limit
 	(*PublishRequest)(nil),        // 3: broker.PublishRequest
-	(*PublishResponse)(nil),       // 4: broker.PublishResponse
-	(*PublishBatchRequest)(nil),   // 5: broker.PublishBatchRequest
-	(*PublishBatchResponse)(nil),  // 6: broker.PublishBatchResponse
-	(*PublishStreamRequest)(nil),  // 7: broker.PublishStreamRequest
-	(*PublishStreamResponse)(nil), // 8: broker.PublishStreamResponse
-	(*PublishResult)(nil),         // 9: broker.PublishResult
-	(*SubscribeRequest)(nil),      // 10: broker.SubscribeRequest
-	(*MessageResponse)(nil),       // 11: broker.MessageResponse
-	(*Progress)(nil),              // 12: broker.Progress
-	(*Rollback)(nil),              // 13: broker.Rollback
-	(*MessageBatch)(nil),          // 14: broker.MessageBatch
-	(*FetchRequest)(nil),          // 15: broker.FetchRequest
-	(*BroadcastResponse)(nil),     // 16: broker.BroadcastResponse
-	(*IncIdxRequest)(nil),         // 17: broker.IncIdxRequest
-	(*IncIdxResponse)(nil),        // 18: broker.IncIdxResponse
-	(*Worker)(nil),                // 19: broker.Worker
-	(*ConsumeRequest)(nil),        // 20: broker.ConsumeRequest
-	(*ConsumeResponse)(nil),       // 21: broker.ConsumeResponse
-	(*Batch)(nil),                 // 22: broker.Batch
-	(*LeasedMessage)(nil),         // 23: broker.LeasedMessage
-	(*Lease)(nil),                 // 24: broker.Lease
-	(*Settlement)(nil),            // 25: broker.Settlement
-	(*PullRequest)(nil),           // 26: broker.PullRequest
-	(*PullResponse)(nil),          // 27: broker.PullResponse
-	(*SettleRequest)(nil),         // 28: broker.SettleRequest
-	(*SettleResponse)(nil),        // 29: broker.SettleResponse
-	(*SettleResult)(nil),          // 30: broker.SettleResult
-	(*GroupStatus)(nil),           // 31: broker.GroupStatus
-	nil,                           // 32: broker.PublishRequest.HeadersEntry
-	nil,                           // 33: broker.MessageResponse.HeadersEntry
-	(*status.Status)(nil),         // 34: google.rpc.Status
+	(*Append)(nil),                // 4: broker.Append
+	(*AppendMessage)(nil),         // 5: broker.AppendMessage
+	(*PublishResponse)(nil),       // 6: broker.PublishResponse
+	(*PublishBatchRequest)(nil),   // 7: broker.PublishBatchRequest
+	(*PublishBatchResponse)(nil),  // 8: broker.PublishBatchResponse
+	(*PublishStreamRequest)(nil),  // 9: broker.PublishStreamRequest
+	(*PublishStreamResponse)(nil), // 10: broker.PublishStreamResponse
+	(*PublishResult)(nil),         // 11: broker.PublishResult
+	(*SubscribeRequest)(nil),      // 12: broker.SubscribeRequest
+	(*MessageResponse)(nil),       // 13: broker.MessageResponse
+	(*Progress)(nil),              // 14: broker.Progress
+	(*Rollback)(nil),              // 15: broker.Rollback
+	(*MessageBatch)(nil),          // 16: broker.MessageBatch
+	(*FetchRequest)(nil),          // 17: broker.FetchRequest
+	(*BroadcastResponse)(nil),     // 18: broker.BroadcastResponse
+	(*IncIdxRequest)(nil),         // 19: broker.IncIdxRequest
+	(*IncIdxResponse)(nil),        // 20: broker.IncIdxResponse
+	(*Worker)(nil),                // 21: broker.Worker
+	(*ConsumeRequest)(nil),        // 22: broker.ConsumeRequest
+	(*ConsumeResponse)(nil),       // 23: broker.ConsumeResponse
+	(*Batch)(nil),                 // 24: broker.Batch
+	(*LeasedMessage)(nil),         // 25: broker.LeasedMessage
+	(*Lease)(nil),                 // 26: broker.Lease
+	(*Settlement)(nil),            // 27: broker.Settlement
+	(*PullRequest)(nil),           // 28: broker.PullRequest
+	(*PullResponse)(nil),          // 29: broker.PullResponse
+	(*SettleRequest)(nil),         // 30: broker.SettleRequest
+	(*SettleResponse)(nil),        // 31: broker.SettleResponse
+	(*SettleResult)(nil),          // 32: broker.SettleResult
+	(*GroupStatus)(nil),           // 33: broker.GroupStatus
+	nil,                           // 34: broker.PublishRequest.HeadersEntry
+	nil,                           // 35: broker.AppendMessage.HeadersEntry
+	nil,                           // 36: broker.MessageResponse.HeadersEntry
+	(*status.Status)(nil),         // 37: google.rpc.Status
 }
 var file_raftbroker_broker_proto_depIdxs = []int32{
-	32, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
-	3,  // 1: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
-	9,  // 2: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
-	3,  // 3: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
-	9,  // 4: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
-	34, // 5: broker.PublishResult.error:type_name -> google.rpc.Status
-	33, // 6: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
-	12, // 7: broker.MessageResponse.progress:type_name -> broker.Progress
-	13, // 8: broker.Progress.rollback:type_name -> broker.Rollback
-	11, // 9: broker.MessageBatch.messages:type_name -> broker.MessageResponse
-	24, // 10: broker.Worker.held:type_name -> broker.Lease
-	19, // 11: broker.ConsumeRequest.worker:type_name -> broker.Worker
-	25, // 12: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
-	22, // 13: broker.ConsumeResponse.batches:type_name -> broker.Batch
-	30, // 14: broker.ConsumeResponse.results:type_name -> broker.SettleResult
-	31, // 15: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
-	23, // 16: broker.Batch.messages:type_name -> broker.LeasedMessage
-	24, // 17: broker.LeasedMessage.lease:type_name -> broker.Lease
-	11, // 18: broker.LeasedMessage.message:type_name -> broker.MessageResponse
-	24, // 19: broker.Settlement.lease:type_name -> broker.Lease
-	0,  // 20: broker.Settlement.action:type_name -> broker.Settlement.Action
-	22, // 21: broker.PullResponse.batches:type_name -> broker.Batch
-	31, // 22: broker.PullResponse.status:type_name -> broker.GroupStatus
-	25, // 23: broker.SettleRequest.settlements:type_name -> broker.Settlement
-	30, // 24: broker.SettleResponse.results:type_name -> broker.SettleResult
-	34, // 25: broker.SettleResult.error:type_name -> google.rpc.Status
-	1,  // 26: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
-	2,  // 27: broker.GroupStatus.limited_by:type_name -> broker.GroupStatus.Limit
-	3,  // 28: broker.Broker.Publish:input_type -> broker.PublishRequest
-	5,  // 29: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
-	7,  // 30: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
-	10, // 31: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
-	10, // 32: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
-	15, // 33: broker.Broker.Fetch:input_type -> broker.FetchRequest
-	3,  // 34: broker.Broker.Broadcast:input_type -> broker.PublishRequest
-	17, // 35: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
-	20, // 36: broker.Broker.Consume:input_type -> broker.ConsumeRequest
-	19, // 37: broker.Broker.Receive:input_type -> broker.Worker
-	26, // 38: broker.Broker.Pull:input_type -> broker.PullRequest
-	28, // 39: broker.Broker.Settle:input_type -> broker.SettleRequest
-	4,  // 40: broker.Broker.Publish:output_type -> broker.PublishResponse
-	6,  // 41: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
-	8,  // 42: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
-	11, // 43: broker.Broker.Subscribe:output_type -> broker.MessageResponse
-	14, // 44: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
-	11, // 45: broker.Broker.Fetch:output_type -> broker.MessageResponse
-	16, // 46: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
-	18, // 47: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
-	21, // 48: broker.Broker.Consume:output_type -> broker.ConsumeResponse
-	21, // 49: broker.Broker.Receive:output_type -> broker.ConsumeResponse
-	27, // 50: broker.Broker.Pull:output_type -> broker.PullResponse
-	29, // 51: broker.Broker.Settle:output_type -> broker.SettleResponse
-	40, // [40:52] is the sub-list for method output_type
-	28, // [28:40] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	34, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
+	4,  // 1: broker.PublishRequest.append:type_name -> broker.Append
+	5,  // 2: broker.Append.messages:type_name -> broker.AppendMessage
+	35, // 3: broker.AppendMessage.headers:type_name -> broker.AppendMessage.HeadersEntry
+	3,  // 4: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
+	11, // 5: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
+	3,  // 6: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
+	11, // 7: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
+	37, // 8: broker.PublishResult.error:type_name -> google.rpc.Status
+	36, // 9: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
+	14, // 10: broker.MessageResponse.progress:type_name -> broker.Progress
+	15, // 11: broker.Progress.rollback:type_name -> broker.Rollback
+	13, // 12: broker.MessageBatch.messages:type_name -> broker.MessageResponse
+	26, // 13: broker.Worker.held:type_name -> broker.Lease
+	21, // 14: broker.ConsumeRequest.worker:type_name -> broker.Worker
+	27, // 15: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
+	24, // 16: broker.ConsumeResponse.batches:type_name -> broker.Batch
+	32, // 17: broker.ConsumeResponse.results:type_name -> broker.SettleResult
+	33, // 18: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
+	25, // 19: broker.Batch.messages:type_name -> broker.LeasedMessage
+	26, // 20: broker.LeasedMessage.lease:type_name -> broker.Lease
+	13, // 21: broker.LeasedMessage.message:type_name -> broker.MessageResponse
+	26, // 22: broker.Settlement.lease:type_name -> broker.Lease
+	0,  // 23: broker.Settlement.action:type_name -> broker.Settlement.Action
+	24, // 24: broker.PullResponse.batches:type_name -> broker.Batch
+	33, // 25: broker.PullResponse.status:type_name -> broker.GroupStatus
+	27, // 26: broker.SettleRequest.settlements:type_name -> broker.Settlement
+	32, // 27: broker.SettleResponse.results:type_name -> broker.SettleResult
+	37, // 28: broker.SettleResult.error:type_name -> google.rpc.Status
+	1,  // 29: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
+	2,  // 30: broker.GroupStatus.limited_by:type_name -> broker.GroupStatus.Limit
+	3,  // 31: broker.Broker.Publish:input_type -> broker.PublishRequest
+	7,  // 32: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
+	9,  // 33: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
+	12, // 34: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
+	12, // 35: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
+	17, // 36: broker.Broker.Fetch:input_type -> broker.FetchRequest
+	3,  // 37: broker.Broker.Broadcast:input_type -> broker.PublishRequest
+	19, // 38: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
+	22, // 39: broker.Broker.Consume:input_type -> broker.ConsumeRequest
+	21, // 40: broker.Broker.Receive:input_type -> broker.Worker
+	28, // 41: broker.Broker.Pull:input_type -> broker.PullRequest
+	30, // 42: broker.Broker.Settle:input_type -> broker.SettleRequest
+	6,  // 43: broker.Broker.Publish:output_type -> broker.PublishResponse
+	8,  // 44: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
+	10, // 45: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
+	13, // 46: broker.Broker.Subscribe:output_type -> broker.MessageResponse
+	16, // 47: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
+	13, // 48: broker.Broker.Fetch:output_type -> broker.MessageResponse
+	18, // 49: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
+	20, // 50: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
+	23, // 51: broker.Broker.Consume:output_type -> broker.ConsumeResponse
+	23, // 52: broker.Broker.Receive:output_type -> broker.ConsumeResponse
+	29, // 53: broker.Broker.Pull:output_type -> broker.PullResponse
+	31, // 54: broker.Broker.Settle:output_type -> broker.SettleResponse
+	43, // [43:55] is the sub-list for method output_type
+	31, // [31:43] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_broker_proto_init() }
@@ -2602,20 +2777,20 @@ func file_raftbroker_broker_proto_init() {
 		return
 	}
 	file_raftbroker_broker_proto_msgTypes[0].OneofWrappers = []any{}
-	file_raftbroker_broker_proto_msgTypes[7].OneofWrappers = []any{
+	file_raftbroker_broker_proto_msgTypes[9].OneofWrappers = []any{
 		(*SubscribeRequest_FromId)(nil),
 		(*SubscribeRequest_FromTimeMillis)(nil),
 		(*SubscribeRequest_FromEarliest)(nil),
 		(*SubscribeRequest_FromPosition)(nil),
 	}
-	file_raftbroker_broker_proto_msgTypes[17].OneofWrappers = []any{}
+	file_raftbroker_broker_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_broker_proto_rawDesc), len(file_raftbroker_broker_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   31,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -15,7 +15,8 @@
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
 //   PERMISSION_DENIED   SUBJECT_RESERVED (a subject that starts with '$')
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
-//   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the subject's head), LEASE_LOST, SETTLED_OUT_OF_ORDER
+//   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the ID of the subject's last message), LEASE_LOST,
+//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
@@ -65,11 +66,13 @@ const (
 type BrokerClient interface {
 	// Publishes one message and returns its ID, once a majority of the shard's replicas have fsynced it. An acknowledged
 	// message is never lost or reordered, and its ID never changes. A call that fails with UNAVAILABLE or
-	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
+	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key. To
+	// publish several messages atomically, set PublishRequest.append.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
 	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
 	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
-	// separately.
+	// separately, except in a chain of conditions: if a message's expected_last_id is one more than that of the subject's
+	// previous message in the batch, it is rejected whenever that message is (from feature level 5).
 	PublishBatch(ctx context.Context, in *PublishBatchRequest, opts ...grpc.CallOption) (*PublishBatchResponse, error)
 	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
 	// messages, and each response frame contains one or more results, in request order. Messages of one subject get
@@ -89,12 +92,12 @@ type BrokerClient interface {
 	// reading and other calls need its memory does the stream end with UNAVAILABLE / OVERLOADED. When
 	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 on another node.
 	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
-	// position.
+	// position. With end_at_head, the stream ends once it has caught up.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageResponse], error)
 	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageBatch], error)
-	// Reads one message by ID. The read is linearizable: it finds every message whose Publish was acknowledged before the
-	// Fetch began, on any node.
+	// Reads one message by ID, or the subject's last message. The read is linearizable: it finds every message whose
+	// Publish was acknowledged before the Fetch began, on any node.
 	Fetch(ctx context.Context, in *FetchRequest, opts ...grpc.CallOption) (*MessageResponse, error)
 	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no ID
 	// (the delivered frame has ID 0).
@@ -290,11 +293,13 @@ func (c *brokerClient) Settle(ctx context.Context, in *SettleRequest, opts ...gr
 type BrokerServer interface {
 	// Publishes one message and returns its ID, once a majority of the shard's replicas have fsynced it. An acknowledged
 	// message is never lost or reordered, and its ID never changes. A call that fails with UNAVAILABLE or
-	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
+	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key. To
+	// publish several messages atomically, set PublishRequest.append.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
 	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
 	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
-	// separately.
+	// separately, except in a chain of conditions: if a message's expected_last_id is one more than that of the subject's
+	// previous message in the batch, it is rejected whenever that message is (from feature level 5).
 	PublishBatch(context.Context, *PublishBatchRequest) (*PublishBatchResponse, error)
 	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
 	// messages, and each response frame contains one or more results, in request order. Messages of one subject get
@@ -314,12 +319,12 @@ type BrokerServer interface {
 	// reading and other calls need its memory does the stream end with UNAVAILABLE / OVERLOADED. When
 	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 on another node.
 	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
-	// position.
+	// position. With end_at_head, the stream ends once it has caught up.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[MessageResponse]) error
 	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(*SubscribeRequest, grpc.ServerStreamingServer[MessageBatch]) error
-	// Reads one message by ID. The read is linearizable: it finds every message whose Publish was acknowledged before the
-	// Fetch began, on any node.
+	// Reads one message by ID, or the subject's last message. The read is linearizable: it finds every message whose
+	// Publish was acknowledged before the Fetch began, on any node.
 	Fetch(context.Context, *FetchRequest) (*MessageResponse, error)
 	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no ID
 	// (the delivered frame has ID 0).
