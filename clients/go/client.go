@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -86,8 +87,8 @@ func WithExpiration(after time.Duration) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpirationSeconds = seconds }
 }
 
-// WithExpectedLastID makes the publish succeed only if the subject's highest ID equals this value. Use 0 to require an
-// unused subject. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and [LastIDOf] returns the highest ID.
+// WithExpectedLastID makes the publish succeed only if the subject has no message after this ID. Use the ID of the last
+// message that you have read, or 0 if there is none. A conflict fails with UNEXPECTED_LAST_ID; see [LastIDOf].
 func WithExpectedLastID(id int64) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpectedLastId = &id }
 }
@@ -104,7 +105,28 @@ func WithDeliverAfter(delay time.Duration) PublishOption {
 //
 // Concurrent calls share one stream. A rejected subject does not delay other subjects.
 func (c *Client) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) (int64, error) {
-	return c.publisher.call(ctx, subject, body, options)
+	return c.publisher.call(ctx, c.request(ctx, subject, body, options))
+}
+
+// Append publishes 1 to 1,000 messages atomically, and returns the last of their consecutive IDs. Together, they must
+// fit the body size limit. The options apply to the whole append, and [WithHeaders] adds headers to each message. An
+// append is retried and ordered like one [Client.Publish] call.
+func (c *Client) Append(ctx context.Context, subject string, messages []AppendMessage, options ...PublishOption) (int64, error) {
+	request := c.request(ctx, "", nil, options)
+	request.Append = &contract.Append{Subject: subject}
+	for _, message := range messages {
+		headers := map[string]string{}
+		maps.Copy(headers, request.Headers)
+		maps.Copy(headers, message.Headers)
+		request.Append.Messages = append(request.Append.Messages, &contract.AppendMessage{Body: message.Body, Headers: headers})
+	}
+	request.Headers = nil
+	id, err := c.publisher.call(ctx, request)
+	// Nodes before 1.4 see a request without a subject.
+	if failure, ok := errors.AsType[*Error](err); ok && subject != "" && strings.HasPrefix(failure.Message, "subject is empty") {
+		return 0, errorOf(outdated("Append"), failure.Node)
+	}
+	return id, err
 }
 
 func (c *Client) request(ctx context.Context, subject string, body []byte, options []PublishOption) *contract.PublishRequest {
@@ -130,7 +152,25 @@ func (c *Client) keyed(request *contract.PublishRequest) *contract.PublishReques
 
 // Fetch returns one message. A message is visible on every node once its publish has completed.
 func (c *Client) Fetch(ctx context.Context, subject string, id int64) (Message, error) {
-	request := &contract.FetchRequest{Subject: subject, Id: id}
+	return c.fetch(ctx, &contract.FetchRequest{Subject: subject, Id: id})
+}
+
+// Last returns the subject's last message. It returns false if the subject has no message, or if the last message has
+// expired or was removed. Like [Client.Fetch], it sees every completed publish.
+func (c *Client) Last(ctx context.Context, subject string) (Message, bool, error) {
+	message, err := c.fetch(ctx, &contract.FetchRequest{Subject: subject, Last: true})
+	if failure, ok := errors.AsType[*Error](err); ok {
+		switch failure.Reason {
+		case "ID_NOT_PUBLISHED", "MESSAGE_EXPIRED", "MESSAGE_REMOVED":
+			return Message{}, false, nil
+		case "ID_INVALID":
+			err = errorOf(outdated("Last"), failure.Node)
+		}
+	}
+	return message, err == nil, err
+}
+
+func (c *Client) fetch(ctx context.Context, request *contract.FetchRequest) (Message, error) {
 	response, err := call[contract.MessageResponse](ctx, c.nodes, contract.Broker_Fetch_FullMethodName, request, repeatable)
 	if err != nil {
 		return Message{}, err

@@ -63,6 +63,11 @@ func errorOf(err error, node string) *Error {
 	return failure
 }
 
+// outdated returns the error for a method that the node is too old for.
+func outdated(method string) error {
+	return status.Errorf(codes.Unimplemented, "%s needs RaftBroker 1.4; upgrade the nodes", method)
+}
+
 // ReasonOf returns the [Error.Reason] of an error; empty if it has none.
 func ReasonOf(err error) string {
 	var failure *Error
@@ -72,7 +77,7 @@ func ReasonOf(err error) string {
 	return ""
 }
 
-// LastIDOf returns the subject's highest ID and true if the error is an UNEXPECTED_LAST_ID.
+// LastIDOf returns the ID of the subject's last message and true if the error is an UNEXPECTED_LAST_ID.
 func LastIDOf(err error) (int64, bool) {
 	failure, ok := errors.AsType[*Error](err)
 	if !ok {

@@ -25,6 +25,12 @@ type Message struct {
 	Position []byte
 }
 
+// AppendMessage is a message for [Client.Append].
+type AppendMessage struct {
+	Body    []byte
+	Headers map[string]string
+}
+
 func messageOf(response *contract.MessageResponse) Message {
 	message := Message{
 		ID:          response.GetId(),

@@ -1,6 +1,7 @@
 package raftbroker
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
@@ -30,6 +31,9 @@ const (
 	// leastBytes is the minimum size charged per message against the byte limits. This caps the number of messages at
 	// 5,120 in flight and 256 per frame.
 	leastBytes = 2 << 10
+	// appendedBytes is added for each message of an append, so that a frame of tiny messages stays within a node's
+	// 110,000 list elements.
+	appendedBytes = 32
 
 	// publishTick is how often a publisher with unfinished messages checks their deadlines and retry delays.
 	publishTick = 20 * time.Millisecond
@@ -166,7 +170,7 @@ func (p *Publisher) Close() error {
 // Publish publishes one message without waiting for the response. It blocks only while 10 MiB or 5,120 messages are in
 // flight, and stops blocking when ctx is done. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
-	message, err := p.newMessage(ctx, subject, body, options)
+	message, err := p.newMessage(p.client.request(ctx, subject, body, options))
 	if err == nil && (ctx.Err() != nil || !p.window.TryAcquire(message.bytes)) {
 		p.blocked.Add(1)
 		err = p.window.Acquire(ctx, message.bytes)
@@ -186,8 +190,8 @@ func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, op
 
 // call publishes a message and waits for its result. The message stays in the caller's buffers, so it needs no room in
 // the window, which a paused subject could fill.
-func (p *Publisher) call(ctx context.Context, subject string, body []byte, options []PublishOption) (int64, error) {
-	message, err := p.newMessage(ctx, subject, body, options)
+func (p *Publisher) call(ctx context.Context, request *contract.PublishRequest) (int64, error) {
+	message, err := p.newMessage(request)
 	if err != nil {
 		return 0, err
 	}
@@ -218,19 +222,21 @@ func (p *Publisher) call(ctx context.Context, subject string, body []byte, optio
 	return message.id, message.err
 }
 
-func (p *Publisher) newMessage(ctx context.Context, subject string, body []byte, options []PublishOption) (*Pending, error) {
-	request := p.client.keyed(p.client.request(ctx, subject, body, options))
+func (p *Publisher) newMessage(request *contract.PublishRequest) (*Pending, error) {
+	request = p.client.keyed(request)
 	// Encode all but the body now, so that an encoding error, such as invalid UTF-8 in the subject, fails only this
 	// message and not the whole stream.
-	body, request.Body = request.Body, nil
+	body := request.Body
+	request.Body = nil
 	encoded, err := proto.Marshal(request)
 	request.Body = body
-	bytes := max(int64(len(encoded)+len(body)), leastBytes)
+	bytes := max(int64(len(encoded)+len(body)+len(request.GetAppend().GetMessages())*appendedBytes), leastBytes)
 	if bytes > messageBytes {
 		const text = "the message has %d bytes, more than any node accepts (%d); send less data"
 		err = errorOf(status.Errorf(codes.ResourceExhausted, text, bytes, messageBytes), p.client.nodes.config.Addresses[0])
 	}
-	return &Pending{request: request, subject: request.Subject, bytes: bytes, publisher: p, answered: make(chan struct{})}, err
+	subject := cmp.Or(request.Subject, request.GetAppend().GetSubject())
+	return &Pending{request: request, subject: subject, bytes: bytes, publisher: p, answered: make(chan struct{})}, err
 }
 
 // add queues a message. It returns false if the publisher is closed.

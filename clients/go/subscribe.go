@@ -22,7 +22,7 @@ const subscribeMethod = "SubscribeBatches"
 // sooner.
 const silence = 25 * time.Second
 
-// errStopped means that the caller has stopped iterating.
+// errStopped means that the caller has stopped iterating, or that a read has caught up.
 var errStopped = errors.New("stopped")
 
 // SubscribeOption configures a subscription.
@@ -32,6 +32,12 @@ type SubscribeOption func(*subscription)
 // have been delivered, and then at least every 10 s. The first call shows that the subscription is established.
 func OnProgress(onProgress func(headID int64)) SubscribeOption {
 	return func(s *subscription) { s.onProgress = onProgress }
+}
+
+// OnCaughtUp sets a callback that runs once, when all messages that were acknowledged before the subscription began
+// have been delivered. Nodes before 1.4 never report this.
+func OnCaughtUp(onCaughtUp func()) SubscribeOption {
+	return func(s *subscription) { s.onCaughtUp = onCaughtUp }
 }
 
 // OnRollback sets a callback that runs between messages when a disaster recovery has lost messages that this subscriber
@@ -75,19 +81,29 @@ func (c *Client) Subscribe(ctx context.Context, subject string, start Start, opt
 	}
 }
 
+// Read returns the messages of a subject or pattern like [Client.Subscribe], and ends once it has caught up. By then,
+// it has returned every message that was acknowledged before the loop began, and it never ends inside an append. It
+// fails if it makes no progress within the timeout. To read all messages, start with [FromEarliest].
+func (c *Client) Read(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
+	return c.Subscribe(ctx, subject, start, append(slices.Clip(options), func(s *subscription) { s.endsAtHead = true })...)
+}
+
 // subscription holds the state of a subscription across reconnects.
 type subscription struct {
 	nodes      *nodes
 	subject    string
 	onProgress func(int64)
 	onRollback func(time.Time)
+	// onCaughtUp is nil after its call, because the stream of each reconnect catches up again.
+	onCaughtUp func()
+	endsAtHead bool
 	// next is where to resume; it advances with each message delivered.
 	next    Start
 	retries *retries
 }
 
 // follow delivers messages until the stream fails, and returns the error. It returns errStopped if the caller stops
-// iterating.
+// iterating or a read has caught up.
 func (s *subscription) follow(ctx context.Context, node *node, deliver func(Message) bool) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watchdog := time.AfterFunc(min(s.retries.allowance(0), s.retries.left()), func() { cancel(errSilent) })
@@ -99,11 +115,13 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		if status.Code(err) == codes.Canceled && errors.Is(context.Cause(ctx), errSilent) {
 			err = errSilent
 		}
-		if served {
+		if served && !s.endsAtHead {
 			s.retries = newRetries(s.nodes) // this is a new outage
 		}
 	}()
-	stream, err := node.broker.SubscribeBatches(ctx, s.next.requestFor(s.subject))
+	request := s.next.requestFor(s.subject)
+	request.EndAtHead = s.endsAtHead
+	stream, err := node.broker.SubscribeBatches(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -112,7 +130,11 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		return err
 	}
 	for {
-		watchdog.Reset(max(silence, s.nodes.timeout))
+		if s.endsAtHead {
+			watchdog.Reset(s.retries.left())
+		} else {
+			watchdog.Reset(max(silence, s.nodes.timeout))
+		}
 		batch, err := stream.Recv()
 		// Suspend the idle timeout while the caller processes messages.
 		watchdog.Stop()
@@ -129,15 +151,38 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		s.nodes.report(node, Event{Method: subscribeMethod, Count: countMessages(batch)})
 		for _, frame := range batch.GetMessages() {
 			s.next = s.next.after(frame)
-			if rollback := frame.GetProgress().GetRollback(); rollback != nil {
-				s.onRollback(time.UnixMilli(rollback.GetRecoveryPointMillis()))
-			} else if progress := frame.GetProgress(); progress != nil {
-				s.onProgress(progress.GetHeadId())
+			if progress := frame.GetProgress(); progress != nil {
+				if err := s.notify(progress); err != nil {
+					return err
+				}
 			} else if !deliver(messageOf(frame)) {
 				return errStopped
 			}
 		}
+		if s.endsAtHead {
+			s.retries = newRetries(s.nodes)
+		}
 	}
+}
+
+// notify passes a progress frame to the callbacks. It returns an error if the frame ends a read.
+func (s *subscription) notify(progress *contract.Progress) error {
+	if rollback := progress.GetRollback(); rollback != nil {
+		s.onRollback(time.UnixMilli(rollback.GetRecoveryPointMillis()))
+		return nil
+	}
+	if s.endsAtHead && !progress.GetCaughtUp() {
+		return outdated("Read")
+	}
+	s.onProgress(progress.GetHeadId())
+	if progress.GetCaughtUp() && s.onCaughtUp != nil {
+		s.onCaughtUp()
+		s.onCaughtUp = nil
+	}
+	if s.endsAtHead {
+		return errStopped
+	}
+	return nil
 }
 
 func countMessages(batch *contract.MessageBatch) (count int) {

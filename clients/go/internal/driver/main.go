@@ -124,7 +124,19 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 	case "delete":
 		return d.client.Subjects().Delete(d.ctx, subject)
 	case "append":
-		return d.append(subject, raftbroker.WithExpectedLastID(number(rest[0])), raftbroker.WithDeliverAfter(millis(rest[1])))
+		return d.append(subject, rest[0], rest[1], rest[2])
+	case "mix":
+		return d.mix(subject, int(number(rest[0])), int(number(rest[1])))
+	case "read":
+		return d.read(subject, number(rest[0]))
+	case "last":
+		message, found, err := d.client.Last(d.ctx, subject)
+		if !found {
+			return "none", err
+		}
+		return fmt.Sprint(message.ID, " ", string(message.Body)), err
+	case "conditional":
+		return d.conditional(subject, raftbroker.WithExpectedLastID(number(rest[0])), raftbroker.WithDeliverAfter(millis(rest[1])))
 	case "resume":
 		first := d.first(subject, raftbroker.FromEarliest())
 		return first.Subject + " " + d.first(subject, raftbroker.FromPosition(first.Position)).Subject, nil
@@ -222,6 +234,7 @@ func (d *driver) subscribe(subject string, from int64) {
 	var ctx context.Context
 	ctx, d.unsubscribe = context.WithCancel(d.ctx)
 	options := []raftbroker.SubscribeOption{raftbroker.OnProgress(func(head int64) { fmt.Println("progress", head) })}
+	options = append(options, raftbroker.OnCaughtUp(func() { fmt.Println("caught-up", subject) }))
 	if strings.HasPrefix(subject, "handled.") {
 		options = append(options, raftbroker.OnRollback(func(point time.Time) { fmt.Println("rollback", subject, point.UnixMilli()) }))
 	}
@@ -237,7 +250,56 @@ func (d *driver) subscribe(subject string, from int64) {
 	})
 }
 
-func (d *driver) append(subject string, options ...raftbroker.PublishOption) (string, error) {
+func (d *driver) append(subject, bodies, key, lastID string) (any, error) {
+	var messages []raftbroker.AppendMessage
+	for text := range strings.SplitSeq(bodies, ",") {
+		body, value, hasHeader := strings.Cut(text, "=")
+		message := raftbroker.AppendMessage{Body: []byte(body)}
+		if hasHeader {
+			message.Headers = map[string]string{"h": value}
+		}
+		messages = append(messages, message)
+	}
+	options := []raftbroker.PublishOption{raftbroker.WithIdempotencyKey(key)}
+	if lastID != "" {
+		options = append(options, raftbroker.WithExpectedLastID(number(lastID)))
+	}
+	id, err := d.client.Append(d.ctx, subject, messages, options...)
+	if last, isConflict := raftbroker.LastIDOf(err); isConflict {
+		return fmt.Sprint("conflict ", last), nil
+	}
+	return id, err
+}
+
+func (d *driver) mix(subject string, rounds, size int) (id int64, err error) {
+	for first := 1; first < rounds*(size+1) && err == nil; first += size + 1 {
+		messages := make([]raftbroker.AppendMessage, size)
+		for i := range messages {
+			messages[i].Body = fmt.Append(nil, first+i)
+		}
+		if id, err = d.client.Append(d.ctx, subject, messages); err == nil {
+			_, err = d.client.Publish(d.ctx, subject, fmt.Append(nil, first+size))
+		}
+	}
+	return id, err
+}
+
+func (d *driver) read(subject string, from int64) (string, error) {
+	start := raftbroker.FromEarliest()
+	if from > 0 {
+		start = raftbroker.FromID(from)
+	}
+	var ids []string
+	for message, err := range d.client.Read(d.ctx, subject, start) {
+		if err != nil {
+			return "", err
+		}
+		ids = append(ids, fmt.Sprint(message.ID))
+	}
+	return strings.Join(ids, ","), nil
+}
+
+func (d *driver) conditional(subject string, options ...raftbroker.PublishOption) (string, error) {
 	id, err := d.client.Publish(d.ctx, subject, nil, options...)
 	if err != nil {
 		return "", err
