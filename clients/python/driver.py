@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from raftbroker import (
+    AppendMessage,
     BlockingClient,
     BlockingReceivedMessage,
     BrokerError,
@@ -142,8 +143,18 @@ class Driver:
                 return (await result(self.client.broadcast(subject, rest[0]))).subscriptions
             case "reserve":
                 return await result(self.client.reserve(subject, int(rest[0])))
+            case "conditional":
+                return await self.conditional(subject, int(rest[0]), int(rest[1]))
             case "append":
-                return await self.append(subject, int(rest[0]), int(rest[1]))
+                return await self.append(subject, *rest)
+            case "mix":
+                return await self.mix(subject, int(rest[0]), int(rest[1]))
+            case "read":
+                messages = self.client.read(subject, Start.id(int(rest[0])) if int(rest[0]) else None)
+                return ",".join(str(message.id) for message in await listed(messages))
+            case "last":
+                last = await result(self.client.last(subject))
+                return f"{last.id} {last.body.decode()}" if last else "none"
             case "resume":
                 message = await self.first(subject, Start.earliest())
                 return f"{message.subject} {(await self.first(subject, Start.position(message.position))).subject}"
@@ -293,7 +304,27 @@ class Driver:
             answer.add_done_callback(lambda id: fetched.set_result(client.fetch(subject, id.result())))
         return "ok" if fetched.done() else "the callback has not run"
 
-    async def append(self, subject: str, last_id: int, millis: int) -> str:
+    async def append(self, subject: str, bodies: str, key: str, last_id: str) -> object:
+        parts = (text.partition("=") for text in bodies.split(","))
+        messages = [AppendMessage(body, {"h": value}) if value else body for body, _, value in parts]
+        options = PublishOptions(idempotency_key=key)
+        if last_id:
+            options["expected_last_id"] = int(last_id)
+        try:
+            return await result(self.client.append(subject, messages, **options))
+        except BrokerError as error:
+            if error.last_id is None:
+                raise
+            return f"conflict {error.last_id}"
+
+    async def mix(self, subject: str, rounds: int, size: int) -> int:
+        calls: list[Any] = []
+        for first in range(1, rounds * (size + 1), size + 1):
+            calls.append(self.client.append(subject, map(str, range(first, first + size))))
+            calls.append(self.client.publish(subject, str(first + size)))
+        return (await asyncio.gather(*map(result, calls)))[-2]
+
+    async def conditional(self, subject: str, last_id: int, millis: int) -> str:
         options = PublishOptions(expected_last_id=last_id, deliver_after_seconds=millis / 1000)
         message = await result(self.client.fetch(subject, await result(self.client.publish(subject, b"", **options))))
         if isinstance(self.client, Client):
@@ -442,17 +473,17 @@ class Driver:
         def rollback(point: datetime) -> None:
             say("rollback", subject, round(point.timestamp() * 1000))
 
-        on_rollback = rollback if subject.startswith("handled.") else None
+        callbacks: dict[str, Any] = {"on_progress": progress, "on_caught_up": lambda: say("caught-up", subject)}
+        if subject.startswith("handled."):
+            callbacks["on_rollback"] = rollback
 
         def block(client: BlockingClient) -> None:
-            for message in client.subscribe(subject, start, on_progress=progress, on_rollback=on_rollback):
+            for message in client.subscribe(subject, start, **callbacks):
                 say("received", message.id, message.body.decode())
 
         try:
             if isinstance(self.client, Client):
-                async for message in self.client.subscribe(
-                    subject, start, on_progress=progress, on_rollback=on_rollback
-                ):
+                async for message in self.client.subscribe(subject, start, **callbacks):
                     say("received", message.id, message.body.decode())
             else:
                 await asyncio.to_thread(block, self.client)

@@ -19,12 +19,13 @@ from raftbroker.contract.admin_pb2 import (
 from raftbroker.contract.broker_pb2 import GroupStatus
 from raftbroker.delivery import Delivery
 from raftbroker.errors import BrokerError
-from raftbroker.message import Message, Reach, Start
+from raftbroker.message import AppendMessage, Message, Reach, Start
 from raftbroker.options import ClientOptions, ConsumeOptions, Event, PublishOptions, Tls
 from raftbroker.publisher import Publisher
 from raftbroker.receive import ReceivedMessage
 
 __all__ = [
+    "AppendMessage",
     "BlockingClient",
     "BlockingPublisher",
     "BlockingReceivedMessage",

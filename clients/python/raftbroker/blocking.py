@@ -22,7 +22,7 @@ from raftbroker.contract.broker_pb2 import PublishRequest, Settlement
 from raftbroker.delivery import Attempt, Delivery
 from raftbroker.failures import Receipt, preserving
 from raftbroker.groups import Groups
-from raftbroker.message import Message, Start, messages_of
+from raftbroker.message import Listener, Message, Start
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
 from raftbroker.receive import Settler, pull
@@ -96,7 +96,9 @@ class BlockingClient(_Wrapper[Client]):
         self.retention = BlockingRetention(self._inner.retention)
 
     publish = _blocking(Client.publish)
+    append = _blocking(Client.append)
     fetch = _blocking(Client.fetch)
+    last = _blocking(Client.last)
     broadcast = _blocking(Client.broadcast)
     reserve = _blocking(Client.reserve)
     close = _blocking(Client.close)
@@ -123,12 +125,25 @@ class BlockingClient(_Wrapper[Client]):
         start: Start | None = None,
         *,
         on_progress: Callable[[int], None] | None = None,
+        on_caught_up: Callable[[], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
     ) -> Generator[Message, None, None]:
         """Yields messages like `Client.subscribe`. To end it from another thread, close the client."""
-        with closing(_iterate(batches(self._inner._nodes, subject, start or Start.now()))) as received:
+        listener = Listener(subject, on_rollback, on_progress, on_caught_up)
+        return self._messages(listener, start or Start.now(), end_at_head=False)
+
+    def read(
+        self, subject: str, start: Start | None = None, *, on_rollback: Callable[[datetime], None] | None = None
+    ) -> Generator[Message, None, None]:
+        """Yields messages until it has caught up, like `Client.read`."""
+        return self._messages(Listener(subject, on_rollback), start or Start.earliest(), end_at_head=True)
+
+    def _messages(self, listener: Listener, start: Start, *, end_at_head: bool) -> Generator[Message, None, None]:
+        with closing(
+            _iterate(batches(self._inner._nodes, listener.subject, start, end_at_head=end_at_head))
+        ) as received:
             for frames in received:
-                yield from messages_of(frames, subject, on_progress, on_rollback)
+                yield from listener.messages_of(frames)
 
     @overload
     def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> Generator[Delivery, None, None]: ...

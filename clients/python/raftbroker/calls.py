@@ -70,25 +70,38 @@ async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page
         request.page_token = page.next_page_token
 
 
-async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Sequence[MessageResponse], None]:
-    """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded."""
+async def batches(
+    nodes: Nodes, subject: str, start: Start, *, end_at_head: bool = False
+) -> AsyncGenerator[Sequence[MessageResponse], None]:
+    """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. With
+    `end_at_head`, it ends once it has caught up, and fails if no frame arrives within the timeout."""
     retries = Retries(nodes)
+
+    def silence() -> float:
+        return retries.left if end_at_head else nodes.silence
+
     while True:
         node = nodes.current
         served = False
         seconds = min(retries.allowance(), retries.left)
         try:
-            async with aclosing(node.batches(subject, start, seconds, nodes.silence)) as received:
+            async with aclosing(node.batches(start.request(subject, end_at_head), seconds, silence)) as received:
                 async for frames in received:
                     if not served and start.is_beyond(frames[0]):
                         logging.getLogger("raftbroker").warning("%s: subject=%s", HEAD_BEHIND, subject)
                     served = True
                     start = start.after(frames)
-                    count = sum(not frame.HasField("progress") for frame in frames)
-                    nodes.report(node, Event("SubscribeBatches", node.address, count))
+                    progress = [frame.progress for frame in frames if frame.HasField("progress")]
+                    nodes.report(node, Event("SubscribeBatches", node.address, len(frames) - len(progress)))
+                    if end_at_head and not all(each.caught_up or each.HasField("rollback") for each in progress):
+                        raise BrokerError._of_outdated_node("read", node.address)
                     yield frames
+                    if end_at_head:
+                        if any(each.caught_up for each in progress):
+                            return
+                        retries = Retries(nodes)
         except BrokerError as failure:
             nodes.report(node, Event("SubscribeBatches", node.address, error=failure))
-            if served:
+            if served and not end_at_head:
                 retries = Retries(nodes)
             await retries.wait(failure)

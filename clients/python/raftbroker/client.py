@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, aclosing, suppress
 from datetime import datetime
 from functools import partial
@@ -19,7 +19,7 @@ from raftbroker.failures import preserving
 from raftbroker.fork import require_grpc
 from raftbroker.greenlets import require_native_threads
 from raftbroker.groups import Groups
-from raftbroker.message import Message, Reach, Start, messages_of
+from raftbroker.message import AppendMessage, Listener, Message, Reach, Start
 from raftbroker.nodes import Nodes
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler, require_known
 from raftbroker.publisher import Publisher
@@ -30,6 +30,8 @@ from raftbroker.subjects import Subjects
 from raftbroker.worker import Worker, handle, messages
 
 _BROKER = "/broker.Broker/"
+
+_NO_MESSAGE = ("ID_NOT_PUBLISHED", "MESSAGE_EXPIRED", "MESSAGE_REMOVED")
 
 _Handler = Callable[[Delivery], Awaitable[object]]
 
@@ -96,7 +98,23 @@ class Client:
         not have been published; it is safe to retry with the same idempotency key.
 
         Concurrent calls share one stream, and a subject's messages are stored in the order in which the calls start."""
-        request = self._requests.build(subject, body, options)
+        return await self._publish(self._requests.build(subject, body, options))
+
+    async def append(
+        self, subject: str, messages: Iterable[bytes | str | AppendMessage], **options: Unpack[PublishOptions]
+    ) -> int:
+        """Publishes 1 to 1,000 messages atomically, and returns the last of their consecutive IDs. Together, they must
+        fit the body size limit. The options apply to the whole append, and `headers` are added to each message. An
+        append is retried and ordered like one `publish` call."""
+        try:
+            return await self._publish(self._requests.build_append(subject, messages, options))
+        except BrokerError as failure:
+            # Nodes before 1.4 see a request without a subject.
+            if subject and failure.reason == "SUBJECT_INVALID" and failure.message.startswith("subject is empty"):
+                raise BrokerError._of_outdated_node("append", failure.node) from None
+            raise
+
+    async def _publish(self, request: broker.PublishRequest) -> int:
         require_grpc()
         if self._closing or self._nodes.closed:
             raise BrokerError(self._nodes.current.address, grpc.StatusCode.CANCELLED, "the client is closed")
@@ -128,6 +146,19 @@ class Client:
         request = broker.FetchRequest(subject=subject, id=id)
         return Message.of(await call(self._nodes, _BROKER + "Fetch", request, broker.MessageResponse))
 
+    async def last(self, subject: str) -> Message | None:
+        """Returns the subject's last message, or None if it has no message, or if the last message has expired or was
+        removed. Like `fetch`, it sees every completed publish."""
+        request = broker.FetchRequest(subject=subject, last=True)
+        try:
+            return Message.of(await call(self._nodes, _BROKER + "Fetch", request, broker.MessageResponse))
+        except BrokerError as failure:
+            if failure.reason == "ID_INVALID":
+                raise BrokerError._of_outdated_node("last", failure.node) from None
+            if failure.reason not in _NO_MESSAGE:
+                raise
+            return None
+
     async def broadcast(self, subject: str, body: bytes | str, *, headers: Mapping[str, str] | None = None) -> Reach:
         """Delivers a message at most once to the current subscribers on all nodes. The message is not stored."""
         request = self._requests.build(subject, body, {"headers": headers or {}})
@@ -139,12 +170,13 @@ class Client:
         request = broker.IncIdxRequest(subject=subject, count=count)
         return (await call(self._nodes, _BROKER + "IncIdx", request, broker.IncIdxResponse, once=True)).newIdx
 
-    async def subscribe(
+    def subscribe(
         self,
         subject: str,
         start: Start | None = None,
         *,
         on_progress: Callable[[int], None] | None = None,
+        on_caught_up: Callable[[], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
     ) -> AsyncGenerator[Message, None]:
         """Yields the messages of a subject in ID order, without gaps or duplicates. Without a start, it yields new
@@ -157,15 +189,30 @@ class Client:
         `on_progress` is called with the subject's highest ID once all messages up to that ID have been yielded, and
         then at least every 10 s. Its first call shows that the subscription is established.
 
+        `on_caught_up` is called once, when all messages that were acknowledged before the subscription began have been
+        yielded. Nodes before 1.4 never report this.
+
         `on_rollback` is called with the recovery point when a disaster recovery has lost later messages that this
         subscriber had received. The subscription continues. The default logs a warning.
 
         With a pattern such as "orders.>", it yields the messages of all matching subjects, in ID order per subject, and
         `on_progress` receives 0.
         """
-        async with aclosing(batches(self._nodes, subject, start or Start.now())) as received:
+        listener = Listener(subject, on_rollback, on_progress, on_caught_up)
+        return self._messages(listener, start or Start.now(), end_at_head=False)
+
+    def read(
+        self, subject: str, start: Start | None = None, *, on_rollback: Callable[[datetime], None] | None = None
+    ) -> AsyncGenerator[Message, None]:
+        """Yields the messages of a subject or pattern like `subscribe`, by default from the earliest, and ends once it
+        has caught up. By then, it has yielded every message that was acknowledged before the loop began, and it never
+        ends inside an append. It fails if it makes no progress within the timeout."""
+        return self._messages(Listener(subject, on_rollback), start or Start.earliest(), end_at_head=True)
+
+    async def _messages(self, listener: Listener, start: Start, *, end_at_head: bool) -> AsyncGenerator[Message, None]:
+        async with aclosing(batches(self._nodes, listener.subject, start, end_at_head=end_at_head)) as received:
             async for frames in received:
-                for message in messages_of(frames, subject, on_progress, on_rollback):
+                for message in listener.messages_of(frames):
                     yield message
 
     @overload

@@ -79,6 +79,10 @@ class BrokerError(Exception):
         failure.retry_after = _TOKEN_PAUSE
         return failure
 
+    @classmethod
+    def _of_outdated_node(cls, method: str, node: str) -> BrokerError:
+        return cls(node, grpc.StatusCode.UNIMPLEMENTED, f"{method} needs RaftBroker 1.4; upgrade the nodes")
+
     def _in_doubt(self) -> BrokerError:
         """Returns this error for a message that an earlier attempt may have stored."""
         if self.may_have_happened:
@@ -98,7 +102,7 @@ class BrokerError(Exception):
 
     @property
     def last_id(self) -> int | None:
-        """The subject's highest ID if the reason is UNEXPECTED_LAST_ID; otherwise None."""
+        """The ID of the subject's last message if the reason is UNEXPECTED_LAST_ID; otherwise None."""
         return int(self.metadata["lastId"]) if "lastId" in self.metadata else None
 
     @property

@@ -48,25 +48,41 @@ class Message:
         )
 
 
-def messages_of(
-    frames: Sequence[MessageResponse],
-    subject: str,
-    on_progress: Callable[[int], None] | None,
-    on_rollback: Callable[[datetime], None] | None,
-) -> Iterator[Message]:
-    for frame in frames:
-        if not frame.HasField("progress"):
-            yield Message.of(frame)
-        elif frame.progress.HasField("rollback"):
-            point = _time(frame.progress.rollback.recovery_point_millis)
-            if on_rollback:
-                on_rollback(point)
+@dataclass(frozen=True, slots=True)
+class AppendMessage:
+    """A message with headers, for `Client.append`."""
+
+    body: bytes | str
+    headers: Mapping[str, str]
+
+
+@dataclass(slots=True)
+class Listener:
+    """The callbacks of one subscription."""
+
+    subject: str
+    on_rollback: Callable[[datetime], None] | None
+    on_progress: Callable[[int], None] | None = None
+    on_caught_up: Callable[[], None] | None = None
+
+    def messages_of(self, frames: Sequence[MessageResponse]) -> Iterator[Message]:
+        """Yields the messages, and passes the other frames to the callbacks."""
+        for frame in frames:
+            if not frame.HasField("progress"):
+                yield Message.of(frame)
+            elif frame.progress.HasField("rollback"):
+                (self.on_rollback or self._warn)(_time(frame.progress.rollback.recovery_point_millis))
             else:
-                logging.getLogger("raftbroker").warning(
-                    "%s: subject=%s recovery_point=%s", _ROLLED_BACK, subject, point.isoformat()
-                )
-        elif on_progress:
-            on_progress(frame.progress.head_id)
+                if self.on_progress:
+                    self.on_progress(frame.progress.head_id)
+                if frame.progress.caught_up and self.on_caught_up:
+                    self.on_caught_up()
+                    self.on_caught_up = None  # the stream of each reconnect catches up again
+
+    def _warn(self, point: datetime) -> None:
+        logging.getLogger("raftbroker").warning(
+            "%s: subject=%s recovery_point=%s", _ROLLED_BACK, self.subject, point.isoformat()
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,8 +150,10 @@ class Start:
         passed = self._from_id - 1 if self._from_id and self._last_received_millis is not None else 0
         return frame.HasField("progress") and frame.progress.head_id < passed
 
-    def request(self, subject: str) -> SubscribeRequest:
-        request = SubscribeRequest(subject=subject, progress=True, last_received_millis=self._last_received_millis)
+    def request(self, subject: str, end_at_head: bool) -> SubscribeRequest:
+        request = SubscribeRequest(
+            subject=subject, progress=True, end_at_head=end_at_head, last_received_millis=self._last_received_millis
+        )
         if self._from_id is not None:
             request.from_id = self._from_id
         elif self._from_time is not None:

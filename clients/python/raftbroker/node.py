@@ -5,16 +5,15 @@ from __future__ import annotations
 import asyncio
 import re
 import time
-from collections.abc import AsyncGenerator, Iterator, Sequence
+from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from contextlib import contextmanager
 
 import grpc
 
-from raftbroker.contract.broker_pb2 import MessageResponse
+from raftbroker.contract.broker_pb2 import MessageResponse, SubscribeRequest
 from raftbroker.contract.broker_pb2_grpc import BrokerStub
 from raftbroker.errors import BrokerError
 from raftbroker.fork import require_grpc, track
-from raftbroker.message import Start
 from raftbroker.options import ClientOptions, Tls
 
 SILENCE = 25.0
@@ -161,18 +160,19 @@ class Node:
             return await method(request, timeout=seconds, metadata=self.metadata())
 
     async def batches(
-        self, subject: str, start: Start, seconds: float, silence: float
+        self, request: SubscribeRequest, seconds: float, silence: Callable[[], float]
     ) -> AsyncGenerator[Sequence[MessageResponse], None]:
-        """Subscribes with a timeout of `seconds`, and yields the node's frames until a BrokerError is raised."""
+        """Subscribes with a timeout of `seconds`, and yields the node's frames until a BrokerError is raised.
+        `silence` returns how many seconds to wait for the next frame."""
         with self.attempt():
-            stream = self.broker.SubscribeBatches(start.request(subject), metadata=self.metadata())
+            stream = self.broker.SubscribeBatches(request, metadata=self.metadata())
             try:
                 # Wait for the response headers, which confirm that the subscription is established.
                 async with asyncio.timeout(seconds):
                     await stream.initial_metadata()
                 while True:
                     # Limits only the wait for the node, not the caller's processing time.
-                    async with asyncio.timeout(silence):
+                    async with asyncio.timeout(silence()):
                         batch = await stream.read()
                     if batch is grpc.aio.EOF:
                         raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "the node ended the subscription")

@@ -77,9 +77,9 @@ class PublishOptions(TypedDict, total=False):
     expiration_seconds: float
     """The message's time to live, rounded up to whole seconds; 0 means that it never expires."""
     expected_last_id: int
-    """Makes the publish conditional on the subject's highest ID being this value; 0 requires the message to be the
-    subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's `last_id` is the highest
-    ID."""
+    """Makes the publish succeed only if the subject has no message after this ID. Use the ID of the last message that
+    you have read, or 0 if there is none. A conflict fails with UNEXPECTED_LAST_ID, and the error's `last_id` is the ID
+    of the subject's last message."""
     deliver_after_seconds: float
     """Delays delivery to groups, by up to 366 days. Subscriptions and fetches see the message immediately."""
 

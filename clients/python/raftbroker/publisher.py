@@ -39,6 +39,9 @@ _LEAST_BYTES = 2 << 10
 """The minimum size at which a message is counted. This caps the number of messages at 5,120 in flight and 256 per
 frame."""
 
+_APPENDED_BYTES = 32
+"""Added for each message of an append, so that a frame of tiny messages stays within a node's 110,000 list elements."""
+
 _TICK = 0.02
 """How often a publisher with unfinished messages checks their deadlines and retry delays."""
 
@@ -70,6 +73,11 @@ _CANCEL_WAIT = 0.05
 stream, and logs an error if the loop is gone by then."""
 
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
+
+
+def _size_of(request: PublishRequest) -> int:
+    appended = len(request.append.messages) if request.HasField("append") else 0
+    return max(request.ByteSize() + appended * _APPENDED_BYTES, _LEAST_BYTES)
 
 
 class Publisher:
@@ -156,10 +164,9 @@ class Publisher:
         return answer
 
     async def _send(self, request: PublishRequest, answer: asyncio.Future[int] | Future[int], receipt: Receipt) -> None:
-        size = request.ByteSize()
+        size = _size_of(request)
         if size > _MESSAGE_BYTES:
             raise ValueError(_TOO_LARGE % size)
-        size = max(size, _LEAST_BYTES)
         await self._take(size)
         if self._task.done() or self._task.cancelling():
             self._free(size)
@@ -168,7 +175,7 @@ class Publisher:
 
     async def _call(self, request: PublishRequest) -> int:
         """Publishes a message and waits for its result. It bypasses the window, which a paused subject could fill."""
-        size = max(request.ByteSize(), _LEAST_BYTES)
+        size = _size_of(request)
         if size > _MESSAGE_BYTES:
             raise BrokerError(self._address, grpc.StatusCode.RESOURCE_EXHAUSTED, _TOO_LARGE % size)
         if self._taken + size > _BACKLOG_BYTES:
@@ -204,7 +211,8 @@ class Publisher:
         self, request: PublishRequest, size: int, answer: asyncio.Future[int] | Future[int], receipt: Receipt | None
     ) -> Pending:
         give_up_at = time.monotonic() + self._nodes.timeout
-        message = Pending(request, request.subject, next(self._order), size, give_up_at, answer, receipt)
+        subject = request.subject or request.append.subject
+        message = Pending(request, subject, next(self._order), size, give_up_at, answer, receipt)
         self._outbox.add(message)
         self._signal()
         return message

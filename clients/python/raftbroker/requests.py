@@ -7,9 +7,10 @@ import math
 import os
 import secrets
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from raftbroker.contract.broker_pb2 import PublishRequest
+from raftbroker.message import AppendMessage
 from raftbroker.options import PublishOptions, require_known
 
 _KEY_PAUSE_SECONDS = 1.0
@@ -50,10 +51,6 @@ class Requests:
         seconds = options.get("expiration_seconds", 0)
         if not 0 <= seconds < 2**31:
             raise ValueError(f"expiration_seconds is {seconds}; it must be 0 to {2**31 - 1}")
-        # Accept only bytes and str. Protobuf would treat None as an empty body, and a mutable buffer could change
-        # before it is sent.
-        if not isinstance(body, bytes | str):
-            raise TypeError(f"the body is of type {type(body).__name__}; pass bytes or str")
         if not isinstance(key := options.get("idempotency_key", ""), str | None):
             raise TypeError(f"the idempotency key is of type {type(key).__name__}; pass str")
         headers: dict[str, str] = {}
@@ -62,10 +59,32 @@ class Requests:
         headers.update(options.get("headers", {}))
         return PublishRequest(
             subject=subject,
-            body=body.encode() if isinstance(body, str) else body,
+            body=_bytes_of(body),
             idempotency_key=key or self._keys.next(),
             headers=headers,
             expirationSeconds=math.ceil(seconds),
             expected_last_id=options.get("expected_last_id"),
             deliver_after_millis=math.ceil(1000 * options.get("deliver_after_seconds", 0)),
         )
+
+    def build_append(
+        self, subject: str, messages: Iterable[bytes | str | AppendMessage], options: PublishOptions
+    ) -> PublishRequest:
+        if isinstance(messages, bytes | str):
+            raise TypeError(f"the messages are of type {type(messages).__name__}; pass a list")
+        request = self.build("", b"", options)
+        request.append.subject = subject
+        shared = dict(request.headers)
+        request.ClearField("headers")
+        for message in messages:
+            body, headers = (message.body, message.headers) if isinstance(message, AppendMessage) else (message, {})
+            request.append.messages.add(body=_bytes_of(body), headers={**shared, **headers})
+        return request
+
+
+def _bytes_of(body: bytes | str) -> bytes:
+    # Accept only bytes and str. Protobuf would treat None as an empty body, and a mutable buffer could change before it
+    # is sent.
+    if not isinstance(body, bytes | str):
+        raise TypeError(f"the body is of type {type(body).__name__}; pass bytes or str")
+    return body.encode() if isinstance(body, str) else body
