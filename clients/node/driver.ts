@@ -199,6 +199,7 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     const start = from === "0" ? "now" : { id: Number(from) };
     subscription = client.subscribe(subject, start, {
       onProgress: (id) => say("progress", id),
+      onCaughtUp: () => say("caught-up", subject),
       onRollback: subject.startsWith("handled.")
         ? (point) => say("rollback", subject, point.getTime())
         : undefined,
@@ -216,7 +217,38 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   list: async (prefix) => (await listed(client.subjects.list(prefix))).map((s) => s.subject),
   purge: (subject, id) => client.subjects.purge(subject, Number(id)),
   delete: (subject) => client.subjects.delete(subject),
-  async append(subject, lastId, millis) {
+  async append(subject, bodies, idempotencyKey, lastId) {
+    const messages = bodies.split(",").map((text) => {
+      const [body, h] = text.split("=");
+      return h ? { body, headers: { h } } : body;
+    });
+    const options = { idempotencyKey, ...(lastId && { expectedLastId: Number(lastId) }) };
+    return client
+      .append(subject, messages, options)
+      .catch((error: BrokerError) =>
+        error.lastId === undefined ? failed(error) : `conflict ${error.lastId}`,
+      );
+  },
+  async mix(subject, rounds, size) {
+    let body = 0;
+    const calls = Array.from({ length: Number(rounds) }).flatMap(() => [
+      client.append(
+        subject,
+        Array.from({ length: Number(size) }, () => String(++body)),
+      ),
+      client.publish(subject, String(++body)),
+    ]);
+    return (await Promise.all(calls)).at(-2);
+  },
+  async read(subject, from) {
+    const start = from === "0" ? undefined : { id: Number(from) };
+    return (await listed(client.read(subject, start))).map(({ id }) => id);
+  },
+  async last(subject) {
+    const message = await client.last(subject);
+    return message ? `${message.id} ${message.text()}` : "none";
+  },
+  async conditional(subject, lastId, millis) {
     const options = { expectedLastId: Number(lastId), deliverAfterMillis: Number(millis) };
     const message = await client.fetch(subject, await client.publish(subject, "", options));
     const publisher = client.publisher();

@@ -8,7 +8,7 @@ import {
 } from "@bufbuild/protobuf";
 import { Attempt } from "./attempt.js";
 import { Broker, type MessageResponse } from "./contract/broker_pb.js";
-import type { BrokerError } from "./errors.js";
+import { BrokerError } from "./errors.js";
 import { type Start, type Cursor, cursorAfter, isBeyond, subscribeRequest } from "./message.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
@@ -77,17 +77,21 @@ export async function* pages<Page extends { nextPageToken: string }, Item>(
   } while (pageToken !== "");
 }
 
-/** Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. */
+/**
+ * Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. With
+ * `endAtHead`, it ends once it has caught up, and fails if no frame arrives within the timeout.
+ */
 export async function* batches(
   nodes: Nodes,
   subject: string,
   start: Start,
+  endAtHead: boolean,
   signal: AbortSignal,
 ): AsyncGenerator<MessageResponse[]> {
   let retries = new Retries(nodes);
   let cursor: Cursor = { start };
   for (;;) {
-    const request = subscribeRequest(subject, cursor);
+    const request = subscribeRequest(subject, cursor, endAtHead);
     const attempt = new Attempt(nodes, nodes.current, Broker.method.subscribeBatches, signal);
     let served = false;
     let failure: BrokerError;
@@ -95,24 +99,34 @@ export async function* batches(
       attempt.limit(Math.min(retries.allowanceMillis(), retries.leftMillis));
       const next = await attempt.open(Broker.method.subscribeBatches, only(request));
       for (;;) {
-        attempt.limit(nodes.silenceMillis);
+        attempt.limit(endAtHead ? retries.leftMillis : nodes.silenceMillis);
         const { messages } = await next();
         // Suspend the idle timeout while the caller processes messages.
         attempt.limit(undefined);
-        attempt.report(messages.filter((frame) => frame.progress === undefined).length);
+        const progress = messages.flatMap((frame) => frame.progress ?? []);
+        attempt.report(messages.length - progress.length);
+        if (endAtHead && !progress.every(({ caughtUp, rollback }) => caughtUp || rollback)) {
+          throw BrokerError.outdated(attempt.node.address, "read");
+        }
         if (!served && isBeyond(cursor, messages[0]!)) {
           console.warn(`${HEAD_BEHIND}: subject=${subject}`);
         }
         served = true;
         cursor = messages.reduce(cursorAfter, cursor);
         yield messages;
+        if (endAtHead) {
+          if (progress.some(({ caughtUp }) => caughtUp)) {
+            return;
+          }
+          retries = new Retries(nodes);
+        }
       }
     } catch (cause) {
       failure = attempt.failed(cause);
     } finally {
       attempt.end();
     }
-    if (served) {
+    if (served && !endAtHead) {
       retries = new Retries(nodes);
     }
     await retries.wait(failure, signal);

@@ -1,18 +1,29 @@
 import { batches, call } from "./calls.js";
-import { Broker } from "./contract/broker_pb.js";
+import { Broker, type PublishRequest } from "./contract/broker_pb.js";
 import type { Handler } from "./delivery.js";
-import { type Message, messageOf, numberOf, type Reach, type Start } from "./message.js";
+import { BrokerError } from "./errors.js";
+import {
+  type AppendMessage,
+  type Message,
+  messageOf,
+  numberOf,
+  type Reach,
+  type Start,
+} from "./message.js";
 import { type Connector, Nodes } from "./nodes.js";
 import type {
   CallOptions,
   ClientOptions,
   ConsumeOptions,
   PublishOptions,
+  ReadOptions,
   SubscribeOptions,
 } from "./options.js";
 import { Requests } from "./requests.js";
 import { warnOfRollback } from "./warnings.js";
 import type { Worker } from "./worker.js";
+
+const NO_MESSAGE = ["ID_NOT_PUBLISHED", "MESSAGE_EXPIRED", "MESSAGE_REMOVED"];
 
 /**
  * The base class of the Node.js and browser clients. A client connects on first use. It uses one node at a time and
@@ -57,16 +68,63 @@ export abstract class CommonClient {
    * In Node.js, all calls share one stream, and a subject's messages are stored in call order. In a browser, await each
    * call to preserve the order.
    */
-  abstract publish(
+  async publish(
     subject: string,
     body: Uint8Array | string,
-    options?: PublishOptions & CallOptions,
-  ): Promise<number>;
+    options: PublishOptions & CallOptions = {},
+  ): Promise<number> {
+    return this.send(this.requests.build(subject, body, options), options);
+  }
+
+  /**
+   * Publishes 1 to 1,000 messages atomically, and resolves to the last of their consecutive IDs. Together, they must
+   * fit the body size limit. The options apply to the whole append, and `headers` are added to each message. An append
+   * is retried and ordered like one `publish` call.
+   */
+  async append(
+    subject: string,
+    messages: readonly AppendMessage[],
+    options: PublishOptions & CallOptions = {},
+  ): Promise<number> {
+    try {
+      return await this.send(this.requests.buildAppend(subject, messages, options), options);
+    } catch (failure) {
+      // Nodes before 1.4 see a request without a subject.
+      if (
+        subject &&
+        failure instanceof BrokerError &&
+        failure.message.includes("SUBJECT_INVALID: subject is empty")
+      ) {
+        throw BrokerError.outdated(failure.node, "append");
+      }
+      throw failure;
+    }
+  }
 
   /** Resolves to one message. A message is visible on every node once its publish has completed. */
   async fetch(subject: string, id: number, options: CallOptions = {}): Promise<Message> {
     const request = { subject, id: BigInt(id) };
     return messageOf(await call(this.nodes, Broker.method.fetch, request, options));
+  }
+
+  /**
+   * Resolves to the subject's last message, or to undefined if it has no message, or if the last message has expired or
+   * was removed. Like `fetch`, it sees every completed publish.
+   */
+  async last(subject: string, options: CallOptions = {}): Promise<Message | undefined> {
+    try {
+      return messageOf(
+        await call(this.nodes, Broker.method.fetch, { subject, last: true }, options),
+      );
+    } catch (failure) {
+      if (!(failure instanceof BrokerError)) {
+        throw failure;
+      }
+      if (NO_MESSAGE.includes(failure.reason)) {
+        return undefined;
+      }
+      throw failure.reason === "ID_INVALID" ? BrokerError.outdated(failure.node, "last") : failure;
+    }
   }
 
   /** Delivers a message at most once to the current subscribers on all nodes. The message is not stored. */
@@ -109,16 +167,20 @@ export abstract class CommonClient {
     start: Start = "now",
     options: SubscribeOptions = {},
   ): AsyncGenerator<Message, void> {
-    const returned = new AbortController();
-    const messages = this.messages(subject, start, options, returned.signal);
-    // Override return(), because the built-in version waits for the next message, which may never
-    // arrive.
-    const finish = messages.return.bind(messages);
-    messages.return = (value) => {
-      returned.abort();
-      return finish(value);
-    };
-    return messages;
+    return returnable((returned) => this.messages(subject, start, false, options, returned));
+  }
+
+  /**
+   * Yields the messages of a subject or pattern like `subscribe`, and ends once it has caught up. By then, it has
+   * yielded every message that was acknowledged before the loop began, and it never ends inside an append. It fails if
+   * it makes no progress within the timeout.
+   */
+  read(
+    subject: string,
+    start: Start = "earliest",
+    options: ReadOptions = {},
+  ): AsyncGenerator<Message, void> {
+    return returnable((returned) => this.messages(subject, start, true, options, returned));
   }
 
   /**
@@ -134,6 +196,8 @@ export abstract class CommonClient {
    */
   abstract consume(group: string, handler: Handler, options?: ConsumeOptions): Promise<void>;
 
+  protected abstract send(request: PublishRequest, options: CallOptions): Promise<number>;
+
   protected work(worker: Worker): Promise<void> {
     const ended = worker.run().finally(() => this.workers.delete(worker));
     this.workers.set(worker, ended);
@@ -143,16 +207,18 @@ export abstract class CommonClient {
   private async *messages(
     subject: string,
     start: Start,
+    endAtHead: boolean,
     {
       signal,
       onProgress,
+      onCaughtUp,
       onRollback = (point) => warnOfRollback(subject, point),
     }: SubscribeOptions,
     returned: AbortSignal,
   ): AsyncGenerator<Message, void> {
     const ended = signal === undefined ? returned : AbortSignal.any([signal, returned]);
     try {
-      for await (const frames of batches(this.nodes, subject, start, ended)) {
+      for await (const frames of batches(this.nodes, subject, start, endAtHead, ended)) {
         for (const frame of frames) {
           ended.throwIfAborted();
           if (frame.progress === undefined) {
@@ -161,6 +227,10 @@ export abstract class CommonClient {
             onRollback(new Date(Number(frame.progress.rollback.recoveryPointMillis)));
           } else {
             onProgress?.(numberOf(frame.progress.headId));
+            if (frame.progress.caughtUp) {
+              onCaughtUp?.();
+              onCaughtUp = undefined; // the stream of each reconnect catches up again
+            }
           }
         }
       }
@@ -170,4 +240,21 @@ export abstract class CommonClient {
       }
     }
   }
+}
+
+/**
+ * Makes a generator's `return()` abort its signal, because the built-in version waits for the next message, which may
+ * never arrive.
+ */
+function returnable(
+  start: (returned: AbortSignal) => AsyncGenerator<Message, void>,
+): AsyncGenerator<Message, void> {
+  const returned = new AbortController();
+  const messages = start(returned.signal);
+  const finish = messages.return.bind(messages);
+  messages.return = (value) => {
+    returned.abort();
+    return finish(value);
+  };
+  return messages;
 }

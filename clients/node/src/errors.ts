@@ -67,6 +67,18 @@ export class BrokerError extends Error {
     return new BrokerError(node, new ConnectError(text, code));
   }
 
+  /**
+   * Returns the error for a method that the node is too old for.
+   * @internal
+   */
+  static outdated(node: string, method: string): BrokerError {
+    return this.local(
+      node,
+      Code.Unimplemented,
+      `${method} needs RaftBroker 1.4; upgrade the nodes`,
+    );
+  }
+
   /** Converts the status of a rejected message on a stream to a BrokerError. */
   static refusal(status: Status, node: string): BrokerError {
     const error = new ConnectError(status.message, status.code);
@@ -87,7 +99,7 @@ export class BrokerError extends Error {
     });
   }
 
-  /** The subject's highest ID if the reason is UNEXPECTED_LAST_ID. */
+  /** The ID of the subject's last message if the reason is UNEXPECTED_LAST_ID. */
   get lastId(): number | undefined {
     return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);
   }

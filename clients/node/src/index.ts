@@ -4,17 +4,12 @@ import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { CommonClient } from "./client.js";
 import { ConsumeWorker } from "./consume.js";
+import type { PublishRequest } from "./contract/broker_pb.js";
 import type { Handler } from "./delivery.js";
 import { Groups } from "./groups.js";
 import { rotatingLookup } from "./lookup.js";
 import type { Node } from "./nodes.js";
-import type {
-  CallOptions,
-  ClientOptions,
-  ConsumeOptions,
-  PublishOptions,
-  ReceiveOptions,
-} from "./options.js";
+import type { CallOptions, ClientOptions, ConsumeOptions, ReceiveOptions } from "./options.js";
 import { Publisher } from "./publisher.js";
 import { pull, type ReceivedMessage } from "./received.js";
 import { Retention } from "./retention.js";
@@ -25,7 +20,7 @@ export { Code } from "@connectrpc/connect";
 export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
 export type { Delivery, Handler } from "./delivery.js";
 export { BrokerError } from "./errors.js";
-export type { Message, Reach, Start } from "./message.js";
+export type { AppendMessage, Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
 export type {
@@ -67,12 +62,8 @@ export class Client extends CommonClient {
     void { ...readingFiles({ ...options.tls }) }; // fails now if a path is wrong
   }
 
-  async publish(
-    subject: string,
-    body: Uint8Array | string,
-    options: PublishOptions & CallOptions = {},
-  ): Promise<number> {
-    return this.shared.call(this.requests.build(subject, body, options), options.signal);
+  protected send(request: PublishRequest, { signal }: CallOptions): Promise<number> {
+    return this.shared.call(request, signal);
   }
 
   /**

@@ -26,6 +26,12 @@ export interface Message {
   text(): string;
 }
 
+/** A message for `append`: a body, or a body with headers. */
+export type AppendMessage =
+  | Uint8Array
+  | string
+  | { readonly body: Uint8Array | string; readonly headers?: Readonly<Record<string, string>> };
+
 /** The number of subscriptions that received a broadcast, and the number of nodes that could not deliver it. */
 export interface Reach {
   readonly subscriptions: number;
@@ -112,8 +118,9 @@ export function isBeyond(
 export function subscribeRequest(
   subject: string,
   cursor: Cursor,
+  endAtHead: boolean,
 ): MessageInitShape<typeof SubscribeRequestSchema> {
-  return { ...cursor, subject, progress: true, start: wireForm(cursor.start) };
+  return { ...cursor, subject, progress: true, endAtHead, start: wireForm(cursor.start) };
 }
 
 type WireStart = NonNullable<MessageInitShape<typeof SubscribeRequestSchema>["start"]>;

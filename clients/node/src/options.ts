@@ -44,9 +44,9 @@ export interface PublishOptions {
   /** The message's time to live, rounded up to whole seconds; 0 means that it never expires. */
   readonly expirationSeconds?: number;
   /**
-   * Makes the publish succeed only if the subject's highest ID equals this value. Use 0 to require
-   * an unused subject. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's
-   * `lastId` is the highest ID.
+   * Makes the publish succeed only if the subject has no message after this ID. Use the ID of the
+   * last message that you have read, or 0 if there is none. A conflict fails with
+   * UNEXPECTED_LAST_ID, and the error's `lastId` is the ID of the subject's last message.
    */
   readonly expectedLastId?: number;
   /** Delays delivery to groups, by up to 366 days. Subscriptions and fetches see the message immediately. */
@@ -60,12 +60,19 @@ export interface SubscribeOptions extends CallOptions {
    */
   readonly onProgress?: (headId: number) => void;
   /**
+   * Called once, when all messages that were acknowledged before the subscription began have been
+   * yielded. Nodes before 1.4 never report this.
+   */
+  readonly onCaughtUp?: () => void;
+  /**
    * Called when a disaster recovery has lost messages that this subscriber had received. The lost
    * messages were published after `recoveryPoint`. The subscription continues. Default:
    * `console.warn`.
    */
   readonly onRollback?: ((recoveryPoint: Date) => void) | undefined;
 }
+
+export type ReadOptions = Pick<SubscribeOptions, "signal" | "onRollback">;
 
 export interface ConsumeOptions {
   /** The maximum number of concurrent handlers: 1 to 10,000; default 1. */

@@ -123,7 +123,8 @@ export class Outbox {
   }
 
   add(request: PublishRequest, bytes: number, giveUpAt: number, onFinish: OnFinish): Pending {
-    const [content, subject, order] = [{ request, onFinish }, request.subject, this.added++];
+    const subject = request.append?.subject ?? request.subject;
+    const [content, order] = [{ request, onFinish }, this.added++];
     const message = {
       content,
       subject,

@@ -30,6 +30,12 @@ const BACKLOG_BYTES = 256 << 20;
  */
 const LEAST_BYTES = 2 << 10;
 
+/**
+ * Added for each message of an append, so that a frame of tiny messages stays within a node's
+ * 110,000 list elements.
+ */
+const APPENDED_BYTES = 32;
+
 /** How often a publisher with unfinished messages checks their deadlines and retry delays. */
 const TICK_MILLIS = 20;
 
@@ -62,7 +68,8 @@ function tooLarge(bytes: number): string {
 
 function bytesOf(request: PublishRequest): number {
   const withoutBody = toBinary(PublishRequestSchema, { ...request, body: new Uint8Array() });
-  return Math.max(withoutBody.length + request.body.length, LEAST_BYTES);
+  const appended = (request.append?.messages.length ?? 0) * APPENDED_BYTES;
+  return Math.max(withoutBody.length + request.body.length + appended, LEAST_BYTES);
 }
 
 /**
@@ -161,7 +168,7 @@ export class Publisher {
   }
 
   /**
-   * Implements `Client.publish`. It bypasses the window, which a paused subject could fill.
+   * Implements `Client.publish` and `append`. It bypasses the window, which a paused subject could fill.
    * @internal
    */
   call(request: PublishRequest, signal: AbortSignal | undefined): Promise<number> {

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { type PublishRequest, PublishRequestSchema } from "./contract/broker_pb.js";
+import { AppendSchema, type PublishRequest, PublishRequestSchema } from "./contract/broker_pb.js";
+import type { AppendMessage } from "./message.js";
 import type { ClientOptions, PublishOptions } from "./options.js";
 
 const MAX_SECONDS = 2 ** 31 - 1;
@@ -102,5 +103,25 @@ export class Requests {
       }),
       deliverAfterMillis: BigInt(Math.ceil(options.deliverAfterMillis ?? 0)),
     });
+  }
+
+  buildAppend(
+    subject: string,
+    messages: readonly AppendMessage[],
+    options: PublishOptions,
+  ): PublishRequest {
+    if (!Array.isArray(messages as unknown)) {
+      throw new TypeError(`the messages are of type ${typeof messages}; pass an array`);
+    }
+    const request = this.build("", "", options);
+    const append = create(AppendSchema, {
+      subject: checked("the subject", subject),
+      messages: Array.from(messages, (message) => {
+        const { body, headers = {} } =
+          typeof message === "object" && "body" in message ? message : { body: message };
+        return { body: bytesOf(body), headers: { ...request.headers, ...checkedHeaders(headers) } };
+      }),
+    });
+    return { ...request, headers: {}, append };
   }
 }

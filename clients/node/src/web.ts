@@ -2,18 +2,18 @@ import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { call } from "./calls.js";
 import { CommonClient } from "./client.js";
-import { Broker } from "./contract/broker_pb.js";
+import { Broker, type PublishRequest } from "./contract/broker_pb.js";
 import type { Handler } from "./delivery.js";
 import { numberOf } from "./message.js";
 import type { Node } from "./nodes.js";
-import type { CallOptions, ClientOptions, ConsumeOptions, PublishOptions } from "./options.js";
+import type { CallOptions, ClientOptions, ConsumeOptions } from "./options.js";
 import { ReceiveWorker } from "./receive.js";
 
 export { Code } from "@connectrpc/connect";
 export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
 export type { Delivery, Handler } from "./delivery.js";
 export { BrokerError } from "./errors.js";
-export type { Message, Reach, Start } from "./message.js";
+export type { AppendMessage, Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
 
@@ -27,12 +27,7 @@ export class Client extends CommonClient {
     super(urls, options, envoy);
   }
 
-  async publish(
-    subject: string,
-    body: Uint8Array | string,
-    options: PublishOptions & CallOptions = {},
-  ): Promise<number> {
-    const request = this.requests.build(subject, body, options);
+  protected async send(request: PublishRequest, options: CallOptions): Promise<number> {
     return numberOf((await call(this.nodes, Broker.method.publish, request, options)).id);
   }
 
