@@ -16,6 +16,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
@@ -127,7 +128,12 @@ final class Driver {
       case "list" -> join(",", client.subjects().list(subject).map(SubjectDescription::getSubject));
       case "purge" -> client.subjects().purge(subject, Long.parseLong(words[2]));
       case "delete" -> client.subjects().delete(subject);
-      case "append" -> append(subject, Long.parseLong(words[2]), Long.parseLong(words[3]));
+      case "append" -> append(subject, words[2], words[3], words[4]);
+      case "mix" -> mix(subject, Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "read" -> read(subject, Long.parseLong(words[2]));
+      case "last" -> client.last(subject).map(Driver::text).orElse("none");
+      case "conditional" ->
+          conditional(subject, Long.parseLong(words[2]), Long.parseLong(words[3]));
       case "resume" -> resume(subject);
       case "group" ->
           client
@@ -227,7 +233,55 @@ final class Driver {
     return "ok";
   }
 
-  private String append(String subject, long lastId, long millis) throws InterruptedException {
+  private Object append(String subject, String texts, String key, String lastId) {
+    try {
+      return startAppend(subject, texts, key, lastId).join();
+    } catch (CompletionException e) {
+      if (e.getCause() instanceof BrokerClientException failure && failure.lastId().isPresent()) {
+        return "conflict " + failure.lastId().orElseThrow();
+      }
+      throw e;
+    }
+  }
+
+  private CompletableFuture<Long> startAppend(
+      String subject, String texts, String key, String lastId) {
+    if (key.isEmpty() && !texts.contains("=")) {
+      List<ByteString> bodies =
+          Stream.of(texts.split(",", -1)).map(ByteString::copyFromUtf8).toList();
+      return lastId.isEmpty()
+          ? client.append(subject, bodies)
+          : client.append(subject, Long.parseLong(lastId), bodies);
+    }
+    var request = PublishRequest.newBuilder().setIdempotencyKey(key);
+    if (!lastId.isEmpty()) {
+      request.setExpectedLastId(Long.parseLong(lastId));
+    }
+    var append = request.getAppendBuilder().setSubject(subject);
+    for (String text : texts.split(",", -1)) {
+      String[] parts = text.split("=", -1);
+      var message = append.addMessagesBuilder().setBody(ByteString.copyFromUtf8(parts[0]));
+      if (parts.length > 1) {
+        message.putHeaders("h", parts[1]);
+      }
+    }
+    return client.publish(request.build());
+  }
+
+  private long mix(String subject, int rounds, int size) {
+    List<CompletableFuture<Long>> calls = new ArrayList<>();
+    for (int first = 1; first < rounds * (size + 1); first += size + 1) {
+      List<ByteString> bodies =
+          IntStream.rangeClosed(first, first + size)
+              .mapToObj(body -> ByteString.copyFromUtf8("" + body))
+              .toList();
+      calls.add(client.append(subject, bodies.subList(0, size)));
+      calls.add(client.publish(subject, bodies.get(size)));
+    }
+    return calls.stream().map(CompletableFuture::join).toList().get(calls.size() - 2);
+  }
+
+  private String conditional(String subject, long lastId, long millis) throws InterruptedException {
     PublishRequest request =
         PublishRequest.newBuilder()
             .setSubject(subject)
@@ -239,6 +293,13 @@ final class Driver {
       Throwable refusal = publisher.publish(request).handle((id, failure) -> failure).join();
       long delay = message.getDeliverAtMillis() - message.getPublishedAtMillis();
       return delay + " " + ((BrokerClientException) refusal).lastId().orElseThrow();
+    }
+  }
+
+  private String read(String subject, long from) {
+    try (Stream<MessageResponse> messages =
+        from == 0 ? client.read(subject) : client.read(subject, StartAt.id(from))) {
+      return join(",", messages.map(MessageResponse::getId));
     }
   }
 
@@ -383,17 +444,23 @@ final class Driver {
   private void subscribe(String subject, long from) {
     StartAt start = from == 0 ? StartAt.newMessages() : StartAt.id(from);
     SubscriptionOptions options = SubscriptionOptions.of(subject).startingAt(start).withProgress();
-    if (subject.startsWith("handled.")) {
-      options =
-          options.listenedToBy(
-              new SubscriptionListener() {
-                @Override
-                public void rolledBack(String subscribed, Instant recoveryPoint) {
-                  say("rollback", subscribed, recoveryPoint.toEpochMilli());
-                }
-              });
-    }
-    try (Subscription frames = client.subscribe(options)) {
+    SubscriptionListener listener =
+        new SubscriptionListener() {
+          @Override
+          public void caughtUp() {
+            say("caught-up", subject);
+          }
+
+          @Override
+          public void rolledBack(String subscribed, Instant recoveryPoint) {
+            if (subject.startsWith("handled.")) {
+              say("rollback", subscribed, recoveryPoint.toEpochMilli());
+            } else {
+              SubscriptionListener.super.rolledBack(subscribed, recoveryPoint);
+            }
+          }
+        };
+    try (Subscription frames = client.subscribe(options.listenedToBy(listener))) {
       while (true) {
         MessageResponse frame = frames.next();
         say(

@@ -13,6 +13,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
@@ -33,6 +35,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.Progress;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
@@ -550,10 +553,201 @@ class ClientBehaviourTest {
 
   @Test
   void publishesConditionallyAndWithADelay() {
-    assertThat(client.ask("append", subject, 0, 60_000)).isEqualTo("60000 1");
-    assertThat(atOnce(() -> client.ask("append", subject, 0, 1)))
+    assertThat(client.ask("conditional", subject, 0, 60_000)).isEqualTo("60000 1");
+    assertThat(atOnce(() -> client.ask("conditional", subject, 0, 1)))
         .startsWith("error UNEXPECTED_LAST_ID");
-    assertThat(client.ask("append", subject, 1, 5)).isEqualTo("5 2");
+    assertThat(client.ask("conditional", subject, 1, 5)).isEqualTo("5 2");
+  }
+
+  @Test
+  void appendStoresOrdinaryMessagesWithTheirHeadersAndTheTraceContext() {
+    assertThat(client.ask("trace", TRACE)).isEqualTo("ok");
+
+    assertThat(client.ask("append", subject, "a,b=v", "", "")).isEqualTo("2");
+
+    assertThat(client.ask("fetch", subject, 1)).isEqualTo("1 a " + TRACE);
+    assertThat(admin.fetch(subject, 2).join().getHeadersMap())
+        .isEqualTo(Map.of("h", "v", "traceparent", TRACE));
+  }
+
+  @Test
+  void appendWithAKeyIsIdempotent() {
+    assertThat(client.ask("trace", TRACE)).isEqualTo("ok");
+    assertThat(client.ask("append", subject, "a,b", "key", 0)).isEqualTo("2");
+    assertThat(client.ask("trace", TRACE.replace('4', '5'))).isEqualTo("ok");
+
+    assertThat(client.ask("append", subject, "a,b", "key", 0)).isEqualTo("2");
+    assertThat(client.ask("append", subject, "a,c", "key", 0))
+        .startsWith("error IDEMPOTENCY_KEY_REUSED");
+  }
+
+  @Test
+  void conflictingAppendStoresNothingAndReportsTheLastMessage() {
+    assertThat(client.ask("append", subject, "a,b", "", 0)).isEqualTo("2");
+    assertThat(client.ask("reserve", subject, 3)).isEqualTo("5");
+
+    assertThat(client.ask("append", subject, "c,d", "", 1)).isEqualTo("conflict 2");
+
+    assertThat(client.ask("append", subject, "c,d", "", 2)).isEqualTo("7");
+    assertThat(client.ask("read", subject, 0)).isEqualTo("1,2,6,7");
+  }
+
+  @Test
+  void appendsKeepTheirOrderAmongPublishesOfAPausedSubject() throws InterruptedException {
+    setQuota(Tenant.newBuilder().setMaxSubjects(1));
+    assertThat(client.publish(group + ".first", "a")).isEqualTo("1");
+    List<String> before = rejectionCounters();
+    client.send("mix", group + ".second", 50, 3);
+    Awaitility.await().atMost(TIMEOUT).until(() -> !rejectionCounters().equals(before));
+
+    setQuota(Tenant.newBuilder().setMaxSubjects(2));
+
+    assertThat(client.response()).isEqualTo("199");
+    assertStoredInOrder(group + ".second", 200);
+  }
+
+  @Test
+  void appendWhoseResponseWasLostIsStoredOnce() {
+    try (LossyProxy wire = new LossyProxy(cluster.node(1).place().grpcPort())) {
+      client.connect("127.0.0.1:" + wire.port());
+      assertThat(client.publish(subject, "a")).isEqualTo("1");
+      wire.loseResponses();
+      client.send("append", subject, "b,c", "", 1);
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .until(() -> admin.subjects().describe(subject).join().getLastId() == 3);
+
+      wire.disconnect();
+
+      assertThat(client.response()).isEqualTo("3");
+      assertThat(client.ask("read", subject, 0)).isEqualTo("1,2,3");
+    }
+  }
+
+  @Test
+  void oversizedAppendFailsAlone() {
+    String half = "x".repeat(2 << 20);
+    assertThat(client.ask("start", subject + ".other", 100, 1_000)).isEqualTo("ok");
+
+    assertThat(client.ask("append", subject, half + "," + half, "", ""))
+        .startsWith("error BODY_TOO_LARGE");
+    for (int messages : List.of(1_001, 120_000)) {
+      assertThat(client.ask("append", subject, ",".repeat(messages - 1), "", ""))
+          .startsWith("error");
+    }
+
+    assertThat(client.await("finished " + subject + ".other", 100)).containsOnly("true");
+    assertThat(client.ask("append", subject, ",".repeat(999), "", 0)).isEqualTo("1000");
+  }
+
+  @Test
+  void readsASubjectOrPatternToItsEnd() {
+    assertThat(client.ask("read", group + ".a", 0)).isEmpty();
+    assertThat(client.ask("read", group + ".>", 0)).isEmpty();
+    enqueue("a", "first", "second", "third");
+    enqueue("b", "first");
+
+    assertThat(client.ask("read", group + ".a", 0)).isEqualTo("1,2,3");
+    assertThat(client.ask("read", group + ".a", 3)).isEqualTo("3");
+    assertThat(client.ask("read", group + ".a", 4)).isEmpty();
+    assertThat(client.ask("read", group + ".>", 0).split(","))
+        .containsExactlyInAnyOrder("1", "2", "3", "1");
+  }
+
+  @Test
+  void readEndsUnderTraffic() {
+    enqueue("a", numbered("%d", 500).toArray(String[]::new));
+    AtomicBoolean stopped = new AtomicBoolean();
+    CompletableFuture<Void> traffic =
+        CompletableFuture.runAsync(
+            () -> {
+              while (!stopped.get()) {
+                enqueue("a", "more");
+              }
+            });
+
+    try {
+      for (String name : List.of(group + ".a", group + ".>")) {
+        List<String> ids = List.of(client.ask("read", name, 0).split(","));
+        assertThat(ids).isEqualTo(numbered("%d", Math.max(500, ids.size())));
+      }
+    } finally {
+      stopped.set(true);
+      traffic.join();
+    }
+  }
+
+  @Test
+  void readResumesAfterABrokenConnection() {
+    for (int i = 0; i < 40; i++) {
+      enqueue("a", "x".repeat(100_000));
+    }
+
+    for (String name : List.of(group + ".a", group + ".>")) {
+      try (LossyProxy wire = new LossyProxy(cluster.node(1).place().grpcPort())) {
+        wire.limitTo(1 << 20);
+        client.connect("127.0.0.1:" + wire.port(), address(2));
+        client.send("read", name, 0);
+        Awaitility.await().atMost(TIMEOUT).until(() -> wire.transferredBytes() > 2 << 20);
+
+        wire.cut();
+
+        assertThat(client.response().split(",")).containsExactlyElementsOf(numbered("%d", 40));
+      }
+    }
+  }
+
+  @Test
+  void readResumesAStreamThatEndsBeforeItHasCaughtUp() throws IOException {
+    assertThat(client.ask("stream", subject, 3)).isEqualTo("1,2,3");
+    try (ScriptedNode node = new ScriptedNode()) {
+      node.respondToSubscriptions(admin.fetch(subject, 1).join().toBuilder());
+      client.connect(node.address(), address(1));
+
+      assertThat(client.ask("read", subject, 0)).isEqualTo("1,2,3");
+    }
+  }
+
+  @Test
+  void readFailsOnANodeThatWouldNeverEndIt() throws IOException {
+    try (ScriptedNode outdated = new ScriptedNode()) {
+      outdated.respondToSubscriptions(
+          MessageResponse.newBuilder().setProgress(Progress.getDefaultInstance()));
+      client.connect(outdated.address());
+
+      assertThat(client.ask("read", subject, 0)).startsWith("error").contains("1.4");
+    }
+  }
+
+  @Test
+  void fetchesTheLastMessageIfThereIsOne() {
+    assertThat(client.ask("last", subject)).isEqualTo("none");
+    assertThat(client.ask("append", subject, "a,b", "", "")).isEqualTo("2");
+    assertThat(client.ask("reserve", subject, 3)).isEqualTo("5");
+
+    assertThat(client.ask("last", subject)).isEqualTo("2 b");
+
+    assertThat(client.ask("purge", subject, 2)).isEqualTo("3");
+    assertThat(client.ask("last", subject)).isEqualTo("none");
+    assertThat(client.ask("last", "a..b")).startsWith("error SUBJECT_INVALID");
+  }
+
+  @Test
+  void reportsOnceThatASubscriptionHasCaughtUp() {
+    enqueue("a", "first", "second");
+    try (LossyProxy wire = new LossyProxy(cluster.node(1).place().grpcPort())) {
+      client.connect("127.0.0.1:" + wire.port());
+      client.subscribe(group + ".a", 1);
+      client.await("caught-up", 1);
+      assertThat(client.printed("received")).hasSize(2);
+
+      wire.disconnect();
+      enqueue("a", "third");
+      Awaitility.await().atMost(TIMEOUT).until(() -> client.printed("progress").contains("3"));
+
+      assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+      assertThat(client.printed("caught-up")).hasSize(1);
+    }
   }
 
   @Test

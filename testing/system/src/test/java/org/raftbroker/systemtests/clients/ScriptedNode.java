@@ -20,11 +20,15 @@ import org.awaitility.Awaitility;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.MessageBatch;
+import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.SubscribeRequest;
 
-/** A fake node whose worker streams are controlled by the test. */
+/** A fake node whose worker streams and subscriptions are controlled by the test. */
 final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
   private final BlockingQueue<Call> calls = new LinkedBlockingQueue<>();
   private final Server server;
+  private volatile MessageBatch batch = MessageBatch.getDefaultInstance();
 
   ScriptedNode() throws IOException {
     server =
@@ -40,6 +44,17 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
 
   Call nextCall() throws InterruptedException {
     return Objects.requireNonNull(calls.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS), "no call");
+  }
+
+  /** Makes each subscription receive this frame, and then end with status OK. */
+  void respondToSubscriptions(MessageResponse.Builder frame) {
+    batch = MessageBatch.newBuilder().addMessages(frame).build();
+  }
+
+  @Override
+  public void subscribeBatches(SubscribeRequest request, StreamObserver<MessageBatch> responses) {
+    responses.onNext(batch);
+    responses.onCompleted();
   }
 
   @Override

@@ -36,9 +36,19 @@ import org.awaitility.Awaitility;
  *                                       unaltered. Then publishes "abcd" with the header h=v and
  *                                       reuses the buffers.
  * fetch SUBJECT ID                      Returns the message's ID, body and traceparent.
+ * append SUBJECT BODIES KEY LAST_ID     Appends comma-separated bodies; BODY=VALUE adds the header
+ *                                       h. KEY and LAST_ID may be empty. Returns the last ID, or
+ *                                       "conflict" and the last ID reported in the error.
+ * mix SUBJECT ROUNDS SIZE               In each round, appends SIZE messages and publishes another,
+ *                                       with the bodies 1, 2, 3 and so on. Awaits a call before the
+ *                                       next only if it blocks. Returns the last append's result.
+ * read SUBJECT FROM_ID                  Reads to the end and returns the IDs; FROM_ID 0 means the
+ *                                       earliest message.
+ * last SUBJECT                          Returns the last message's ID and body, or "none".
  * subscribe SUBJECT FROM_ID             Subscribes in the background; FROM_ID 0 means new messages
- *                                       only. Prints "received", "progress" and "ended" events, and
- *                                       "rollback" events for subjects that start with "handled.".
+ *                                       only. Prints "received", "progress", "caught-up" and "ended"
+ *                                       events, and "rollback" events for subjects that start with
+ *                                       "handled.".
  * unsubscribe -                         Cancels the subscription and waits for it to close.
  * broadcast SUBJECT BODY                Broadcasts and returns the number of recipients.
  * reserve SUBJECT COUNT                 Reserves IDs and returns the last reserved ID.
@@ -48,7 +58,7 @@ import org.awaitility.Awaitility;
  * list PREFIX                           Returns the matching subject names.
  * purge SUBJECT ID                      Purges up to ID and returns the new first ID.
  * delete SUBJECT                        Deletes the subject and returns its next ID.
- * append SUBJECT LAST_ID DELAY_MS       Publishes a delayed message with an expected last ID, then
+ * conditional SUBJECT LAST_ID DELAY_MS  Publishes a delayed message with an expected last ID, then
  *                                       repeats it on a stream. Returns the stored delay and the
  *                                       last ID reported in the second publish's error.
  * resume PATTERN                        Reads one message, then resumes from its position to read
