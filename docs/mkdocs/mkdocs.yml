@@ -57,6 +57,7 @@ nav:
       - guides/retention.md
       - guides/backpressure.md
       - guides/outbox.md
+      - guides/event-sourcing.md
       - guides/browser.md
       - guides/grpc.md
       - guides/console.md
