@@ -131,7 +131,7 @@ final class Driver {
       case "append" -> append(subject, words[2], words[3], words[4]);
       case "mix" -> mix(subject, Integer.parseInt(words[2]), Integer.parseInt(words[3]));
       case "read" -> read(subject, Long.parseLong(words[2]));
-      case "last" -> client.last(subject).map(Driver::text).orElse("none");
+      case "last" -> client.last(subject).join().map(Driver::text).orElse("none");
       case "conditional" ->
           conditional(subject, Long.parseLong(words[2]), Long.parseLong(words[3]));
       case "resume" -> resume(subject);
