@@ -296,7 +296,7 @@ final class Driver {
     }
   }
 
-  private String read(String subject, long from) {
+  private String read(String subject, long from) throws InterruptedException {
     try (Stream<MessageResponse> messages =
         from == 0 ? client.read(subject) : client.read(subject, StartAt.id(from))) {
       return join(",", messages.map(MessageResponse::getId));

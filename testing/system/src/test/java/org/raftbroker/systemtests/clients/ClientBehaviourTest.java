@@ -633,7 +633,7 @@ class ClientBehaviourTest {
         .startsWith("error BODY_TOO_LARGE");
     for (int messages : List.of(1_001, 120_000)) {
       assertThat(client.ask("append", subject, ",".repeat(messages - 1), "", ""))
-          .startsWith("error");
+          .startsWith("error BATCH_INVALID");
     }
 
     assertThat(client.await("finished " + subject + ".other", 100)).containsOnly("true");
