@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 import grpc
 
-from raftbroker.contract.broker_pb2 import MessageResponse, SubscribeRequest
+from raftbroker.contract.broker_pb2 import MessageBatch, MessageResponse, SubscribeRequest
 from raftbroker.contract.broker_pb2_grpc import BrokerStub
 from raftbroker.errors import BrokerError
 from raftbroker.fork import require_grpc, track
@@ -62,6 +62,7 @@ class Node:
         self._settings = [*_CHANNEL_OPTIONS, _ANY_ADDRESS] if any_address else _CHANNEL_OPTIONS
         self._channel: grpc.aio.Channel | None = None
         self._retired = self._closed = False
+        self._subscriptions: set[grpc.aio.UnaryStreamCall[SubscribeRequest, MessageBatch]] = set()
 
     @property
     def channel(self) -> grpc.aio.Channel:
@@ -107,6 +108,8 @@ class Node:
 
     async def close(self) -> None:
         self._closed = True
+        for stream in self._subscriptions:
+            stream.cancel()  # with grpcio 1.66, closing the channel leaves them open
         await self.disconnect()
 
     def retire(self) -> None:
@@ -166,6 +169,7 @@ class Node:
         `silence` returns how many seconds to wait for the next frame."""
         with self.attempt():
             stream = self.broker.SubscribeBatches(request, metadata=self.metadata())
+            self._subscriptions.add(stream)
             try:
                 # Wait for the response headers, which confirm that the subscription is established.
                 async with asyncio.timeout(seconds):
@@ -178,4 +182,5 @@ class Node:
                         raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "the node ended the subscription")
                     yield batch.messages
             finally:
+                self._subscriptions.remove(stream)
                 stream.cancel()

@@ -30,6 +30,11 @@ class FakeNode(BrokerServicer):
         for request in requests:
             yield broker.ConsumeResponse(results=[{"id": sent.lease.id} for sent in request.settlements])
 
+    def SubscribeBatches(self, _: object, context: grpc.ServicerContext) -> Iterator[broker.MessageBatch]:
+        yield broker.MessageBatch(messages=[{"id": 1}])
+        while context.is_active():
+            time.sleep(0.01)
+
     def PublishStream(
         self, requests: Iterator[broker.PublishStreamRequest], context: grpc.ServicerContext
     ) -> Iterator[broker.PublishStreamResponse]:
@@ -140,6 +145,16 @@ def test_idle_stream_of_an_unclosed_client_ends_quietly(addresses: list[str], pr
     ended = subprocess.run([sys.executable, "-c", setup + program], capture_output=True, timeout=60, check=False)
 
     assert (ended.returncode, ended.stderr) == (0, b"")
+
+
+def test_close_ends_subscriptions(addresses: list[str]) -> None:
+    """Regression test: with grpcio 1.66, the subscription continued."""
+    with BlockingClient(addresses) as client:
+        messages = client.subscribe("orders")
+        next(messages)
+
+    with pytest.raises(BrokerError, match="the client is closed"):
+        next(messages)
 
 
 def test_flush_reports_unread_failures_once() -> None:
