@@ -171,7 +171,7 @@ func (s *subscription) notify(progress *contract.Progress) error {
 		s.onRollback(time.UnixMilli(rollback.GetRecoveryPointMillis()))
 		return nil
 	}
-	if s.endsAtHead && !progress.GetCaughtUp() {
+	if s.endsAtHead && !progress.GetCaughtUp() && !progress.GetCatchingUp() {
 		return outdated("Read")
 	}
 	s.onProgress(progress.GetHeadId())
@@ -179,7 +179,7 @@ func (s *subscription) notify(progress *contract.Progress) error {
 		s.onCaughtUp()
 		s.onCaughtUp = nil
 	}
-	if s.endsAtHead {
+	if s.endsAtHead && progress.GetCaughtUp() {
 		return errStopped
 	}
 	return nil

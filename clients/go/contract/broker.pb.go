@@ -848,9 +848,9 @@ type SubscribeRequest struct {
 	// received. If a Rollback arrived after that message, use its recovery_point_millis instead. Use 0 if the subscriber
 	// has received neither. If absent, the broker assumes that the subscriber has received the message before from_id.
 	LastReceivedMillis *int64 `protobuf:"varint,7,opt,name=last_received_millis,json=lastReceivedMillis,proto3,oneof" json:"last_received_millis,omitempty"`
-	// Ends the stream with status OK once it has caught up; see Progress.caught_up. The stream carries no broadcasts, and
-	// its only progress frames are rollback notices and a last frame with caught_up. Nodes before 1.4 ignore this field;
-	// any other progress frame reveals such a node.
+	// Ends the stream with status OK once it has caught up; see Progress.caught_up. The stream carries no broadcasts.
+	// It has progress frames regardless of `progress`, each with rollback, catching_up or caught_up. Nodes before 1.4
+	// ignore this field; if `progress` is set, any other progress frame reveals such a node.
 	EndAtHead     bool `protobuf:"varint,8,opt,name=end_at_head,json=endAtHead,proto3" json:"end_at_head,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1139,7 +1139,9 @@ type Progress struct {
 	Rollback *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	// Set in one frame of each stream. By then, the stream has delivered every message from its start position that was
 	// acknowledged before the call began, on any node. The frame never interrupts an append. It requires a quorum.
-	CaughtUp      bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
+	CaughtUp bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
+	// Set in a pattern's frames before that. They only show that the stream is alive, and carry a position.
+	CatchingUp    bool `protobuf:"varint,4,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1191,6 +1193,13 @@ func (x *Progress) GetRollback() *Rollback {
 func (x *Progress) GetCaughtUp() bool {
 	if x != nil {
 		return x.CaughtUp
+	}
+	return false
+}
+
+func (x *Progress) GetCatchingUp() bool {
+	if x != nil {
+		return x.CatchingUp
 	}
 	return false
 }
@@ -2519,11 +2528,13 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\bposition\x18\v \x01(\fR\bposition\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"n\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
 	"\bProgress\x12\x17\n" +
 	"\ahead_id\x18\x01 \x01(\x03R\x06headId\x12,\n" +
 	"\brollback\x18\x02 \x01(\v2\x10.broker.RollbackR\brollback\x12\x1b\n" +
-	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\">\n" +
+	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\x12\x1f\n" +
+	"\vcatching_up\x18\x04 \x01(\bR\n" +
+	"catchingUp\">\n" +
 	"\bRollback\x122\n" +
 	"\x15recovery_point_millis\x18\x01 \x01(\x03R\x13recoveryPointMillis\"C\n" +
 	"\fMessageBatch\x123\n" +

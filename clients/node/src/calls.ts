@@ -105,7 +105,7 @@ export async function* batches(
         attempt.limit(undefined);
         const progress = messages.flatMap((frame) => frame.progress ?? []);
         attempt.report(messages.length - progress.length);
-        if (endAtHead && !progress.every(({ caughtUp, rollback }) => caughtUp || rollback)) {
+        if (endAtHead && !progress.every((one) => one.caughtUp || one.catchingUp || one.rollback)) {
           throw BrokerError.outdated(attempt.node.address, "read");
         }
         if (!served && isBeyond(cursor, messages[0]!)) {

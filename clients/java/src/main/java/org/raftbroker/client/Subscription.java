@@ -115,6 +115,9 @@ public final class Subscription implements AutoCloseable {
   private MessageResponse nextUntilCaughtUp() {
     try {
       MessageResponse frame = next();
+      while (frame.getProgress().getCatchingUp()) {
+        frame = next();
+      }
       if (frame.hasProgress()) {
         close();
         if (!hasCaughtUp) {

@@ -248,7 +248,7 @@ final class PlantedBugsTest {
         "shard\n          .local()\n          .readBarrier()",
         "completedFuture(0)",
         "a read is short",
-        2),
+        6),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;

@@ -74,6 +74,7 @@ public final class PatternSubscription {
   private long sentNanos;
   private long progressNanos;
   private boolean started;
+  private boolean isCaughtUp;
   private volatile boolean closed;
 
   PatternSubscription(
@@ -96,8 +97,10 @@ public final class PatternSubscription {
     followSplits();
     if (!started) {
       started = true;
-      sendProgress();
-      outbound.flush();
+      if (whom != For.READER) {
+        sendProgress();
+        outbound.flush();
+      }
       findTarget();
     }
     if (!closed && target != null && shards().allMatch(this::hasCaughtUp)) {
@@ -159,6 +162,7 @@ public final class PatternSubscription {
 
   private void reportCaughtUp() {
     target = null;
+    isCaughtUp = true;
     progressNanos = patterns.scheduler.nanoTime();
     outbound.sendNotice(frameOf(Progress.newBuilder().setCaughtUp(true).build()));
     outbound.flush();
@@ -347,10 +351,10 @@ public final class PatternSubscription {
   }
 
   private void sendProgress() {
-    if (whom == For.CLIENT_WITH_PROGRESS && isReady()) {
+    if (whom != For.CLIENT && isReady()) {
       sentNanos = patterns.scheduler.nanoTime();
       progressNanos = sentNanos;
-      outbound.sendBroadcast(frameOf(Progress.getDefaultInstance()));
+      outbound.sendBroadcast(frameOf(Progress.newBuilder().setCatchingUp(!isCaughtUp).build()));
     }
   }
 

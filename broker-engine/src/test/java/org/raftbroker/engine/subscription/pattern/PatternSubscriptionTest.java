@@ -48,7 +48,7 @@ final class PatternSubscriptionTest {
    * pattern.
    */
   @Test
-  void positionsDoNotRevealSubjectsOutsidePattern(@TempDir Path directory) {
+  void positionsDoNotRevealSubjectsOutsidePattern(@TempDir Path directory) throws IOException {
     try (TestShard leader = new TestShard(directory);
         PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
@@ -78,6 +78,10 @@ final class PatternSubscriptionTest {
               () -> assertThat(client.frames).anyMatch(frame -> frame.contains("z.public")));
       subscription.cancel();
       assertThat(client.frames).hasSizeGreaterThan(3).noneMatch(frame -> frame.contains("payroll"));
+      assertThat(client.decoded().subList(0, 3))
+          .filteredOn(MessageResponse::hasProgress)
+          .isNotEmpty()
+          .allMatch(frame -> frame.getProgress().getCatchingUp());
     }
   }
 
@@ -193,7 +197,7 @@ final class PatternSubscriptionTest {
     Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
     leader.timer.execute(patterns.read(SubjectPattern.ALL, start, client).join()::onReady);
     await().atMost(Duration.ofSeconds(30)).until(() -> client.frames.remove("complete"));
-    return client.decoded();
+    return client.decoded().stream().filter(frame -> !frame.getProgress().getCatchingUp()).toList();
   }
 
   /** Resumes from a position, and returns the rollback notices sent before orders.new. */

@@ -238,6 +238,7 @@ final class EventStreamsTest {
                 .setEndAtHead(true)
                 .build())
         .forEachRemaining(frames::add);
+    frames.removeIf(frame -> frame.getProgress().getCatchingUp());
     return frames;
   }
 

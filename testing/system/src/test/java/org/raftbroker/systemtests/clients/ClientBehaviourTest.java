@@ -705,6 +705,12 @@ class ClientBehaviourTest {
       client.connect(node.address(), address(1));
 
       assertThat(client.ask("read", subject, 0)).isEqualTo("1,2,3");
+
+      node.respondToSubscriptions(
+          MessageResponse.newBuilder().setProgress(Progress.newBuilder().setCatchingUp(true)));
+      client.connect(node.address(), address(1));
+
+      assertThat(client.ask("read", subject, 0)).isEqualTo("1,2,3");
     }
   }
 
