@@ -129,7 +129,7 @@ final class PlantedBugsTest {
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
         "two workers hold the same",
-        6),
+        2),
     SETTLED_LEASES_ARE_NOT_STATED(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
         "OUTCOMES.contains(settlement.getAction())",
@@ -224,7 +224,7 @@ final class PlantedBugsTest {
         "lost.isEmpty()",
         "true",
         "a message overtakes|a subscription has a gap",
-        68),
+        12),
     AN_APPEND_LOSES_A_MESSAGE(
         PUBLISH_RULES,
         "next : message.rest()",
