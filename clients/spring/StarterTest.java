@@ -21,11 +21,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Delivery;
+import org.raftbroker.client.StartAt;
 import org.raftbroker.junit.DevBroker;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.spring.BrokerListener;
 import org.raftbroker.spring.BrokerTemplate;
+import org.raftbroker.spring.BrokerTemplate.Stored;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -83,6 +85,23 @@ class StarterTest {
       assertThat(message.getExpiresAtMillis() - message.getDeliverAtMillis()).isEqualTo(599_995);
       var group = context.getBean(BrokerClient.class).groups().describe("numbers").get();
       assertThat(group.getSettings().getUnordered()).isTrue();
+    }
+  }
+
+  @Test
+  void appendsAndReadsObjects() throws Exception {
+    try (var context = start(News.class)) {
+      var broker = context.getBean(BrokerTemplate.class);
+
+      assertThat(broker.append("account", 0, List.of(5, -3)).get()).isEqualTo(2);
+
+      assertThatThrownBy(broker.append("account", 1, List.of(9))::get)
+          .hasMessageContaining("the last ID");
+      assertThat(broker.read("account", StartAt.earliest(), Integer.class))
+          .allMatch(event -> event.headers().containsValue("t1"))
+          .map(Stored::value)
+          .containsExactly(5, -3);
+      assertThat(broker.last("account", Integer.class).get()).map(Stored::id).hasValue(2L);
     }
   }
 

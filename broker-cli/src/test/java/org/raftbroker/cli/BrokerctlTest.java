@@ -474,7 +474,7 @@ class BrokerctlTest {
             "json",
             "--from",
             "earliest")) {
-      subscriber.awaitOut("\"progress\":{\"headId\":\"1\"}");
+      subscriber.awaitOut("\"progress\":{\"headId\":\"1\",");
     }
   }
 

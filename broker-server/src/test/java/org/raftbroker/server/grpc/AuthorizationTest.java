@@ -52,10 +52,13 @@ class AuthorizationTest {
   private static final String REQUIREMENTS =
       """
       Publish | PUBLISH | t.a | subject: 't.a'
+      Publish | PUBLISH | t.a | append {subject: 't.a' messages {} messages {}}
       PublishBatch PublishStream | PUBLISH | t.a t.b | messages [{subject: 't.a'}, {subject: 't.b'}]
       Subscribe SubscribeBatches | SUBSCRIBE | t.a | subject: 't.a' progress: true
       Subscribe | SUBSCRIBE | t.* | subject: 't.*' progress: true
+      Subscribe | SUBSCRIBE | t.* | subject: 't.*' end_at_head: true
       Fetch | FETCH | t.a | subject: 't.a' id: 1
+      Fetch | FETCH | t.a | subject: 't.a' last: true
       Broadcast | BROADCAST | t.a | subject: 't.a'
       IncIdx | RESERVE | t.a | subject: 't.a' count: 1
       Consume | CONSUME | t.a t.b | worker {group: 'g'}
@@ -179,6 +182,7 @@ class AuthorizationTest {
             List.of(
                 call("Publish", "subject: 'q.b'"),
                 call("PublishBatch", "messages {subject: 'q.c'}"),
+                call("PublishBatch", "messages {append {subject: 'q.f' messages {}}}"),
                 call("IncIdx", "subject: 'q.d' count: 1"),
                 call("CreateSubject", "subject: 'q.e'"),
                 call("Subscribe", "subject: 'q.*' progress: true"),

@@ -28,7 +28,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** Tests the brokerctl commands for groups, dead letters and patterns, with real nodes. */
+/**
+ * Tests the brokerctl commands for groups, dead letters, patterns and event streams, with real
+ * nodes.
+ */
 @Tag("system")
 @SharedCluster.Usual
 @Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -43,6 +46,19 @@ class BrokerctlGroupsTest {
   void useTheFirstNode(LocalCluster cluster) {
     node = cluster.client(1);
     address = "127.0.0.1:" + cluster.node(1).place().grpcPort();
+  }
+
+  @Test
+  void appendsAndReadsAnEventStream() {
+    assertThat(ctl("append ctl.events.1 opened paid --expected-last-id 0")).containsExactly("2");
+
+    assertThatThrownBy(() -> ctl("append ctl.events.1 late --expected-last-id 1"))
+        .hasMessageContaining("UNEXPECTED_LAST_ID");
+    assertThat(ctl("read ctl.events.1")).containsExactly("opened", "paid");
+    assertThat(ctl("read ctl.events.* --with-ids"))
+        .containsExactly("ctl.events.1\t1\topened", "ctl.events.1\t2\tpaid");
+    assertThat(ctl("last ctl.events.1")).containsExactly("paid");
+    assertThatThrownBy(() -> ctl("last ctl.events.2")).hasMessageContaining("has no messages");
   }
 
   @Test
