@@ -93,7 +93,8 @@ async def batches(
                     start = start.after(frames)
                     progress = [frame.progress for frame in frames if frame.HasField("progress")]
                     nodes.report(node, Event("SubscribeBatches", node.address, len(frames) - len(progress)))
-                    if end_at_head and not all(p.caught_up or p.catching_up or p.HasField("rollback") for p in progress):
+                    known = (each.caught_up or each.catching_up or each.HasField("rollback") for each in progress)
+                    if end_at_head and not all(known):
                         raise BrokerError._of_outdated_node("read", node.address)
                     yield frames
                     if end_at_head:

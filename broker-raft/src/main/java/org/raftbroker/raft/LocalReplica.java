@@ -3,6 +3,7 @@ package org.raftbroker.raft;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -39,6 +40,10 @@ public final class LocalReplica implements ShardQueries {
    * the default heap size.
    */
   private static final int MAX_WAITING_READS = 65_536;
+
+  /** The reasons with which a skipped ID can be reported. */
+  private static final Set<Reason> NO_MESSAGE =
+      Set.of(Reason.ID_NOT_PUBLISHED, Reason.ID_RESERVED, Reason.MESSAGE_REMOVED);
 
   private final int number;
   private final FairLimiter diskReads;
@@ -106,11 +111,8 @@ public final class LocalReplica implements ShardQueries {
   /** Fails with the given error, but with a better text if a recovery has skipped the ID. */
   private CompletableFuture<StoredMessage> explainSkipped(Subject subject, long id, Throwable why) {
     Reason reason = BrokerException.reasonOf(why);
-    boolean isMissing =
-        reason == Reason.ID_NOT_PUBLISHED
-            || reason == Reason.ID_RESERVED
-            || reason == Reason.MESSAGE_REMOVED;
-    if (!isMissing
+    if (reason == null
+        || !NO_MESSAGE.contains(reason)
         || reader.ifServed(store -> store.retention().recoveries().isEmpty()).orElse(true)) {
       return CompletableFuture.failedFuture(why);
     }

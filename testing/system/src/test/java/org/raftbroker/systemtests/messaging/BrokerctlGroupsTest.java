@@ -50,15 +50,15 @@ class BrokerctlGroupsTest {
 
   @Test
   void appendsAndReadsAnEventStream() {
-    assertThat(ctl("append ctl.events.1 opened paid --expected-last-id 0")).containsExactly("2");
+    assertThat(ctl("append ctl.accounts.1 opened paid --expected-last-id 0")).containsExactly("2");
 
-    assertThatThrownBy(() -> ctl("append ctl.events.1 late --expected-last-id 1"))
+    assertThatThrownBy(() -> ctl("append ctl.accounts.1 late --expected-last-id 1"))
         .hasMessageContaining("UNEXPECTED_LAST_ID");
-    assertThat(ctl("read ctl.events.1")).containsExactly("opened", "paid");
-    assertThat(ctl("read ctl.events.* --with-ids"))
-        .containsExactly("ctl.events.1\t1\topened", "ctl.events.1\t2\tpaid");
-    assertThat(ctl("last ctl.events.1")).containsExactly("paid");
-    assertThatThrownBy(() -> ctl("last ctl.events.2")).hasMessageContaining("has no messages");
+    assertThat(ctl("read ctl.accounts.1")).containsExactly("opened", "paid");
+    assertThat(ctl("read ctl.accounts.* --with-ids"))
+        .containsExactly("ctl.accounts.1\t1\topened", "ctl.accounts.1\t2\tpaid");
+    assertThat(ctl("last ctl.accounts.1")).containsExactly("paid");
+    assertThatThrownBy(() -> ctl("last ctl.accounts.2")).hasMessageContaining("has no messages");
   }
 
   @Test
