@@ -322,7 +322,8 @@ class Driver:
         for first in range(1, rounds * (size + 1), size + 1):
             calls.append(self.client.append(subject, map(str, range(first, first + size))))
             calls.append(self.client.publish(subject, str(first + size)))
-        return (await asyncio.gather(*map(result, calls)))[-2]
+        ids: list[int] = await asyncio.gather(*map(result, calls))
+        return ids[-2]
 
     async def conditional(self, subject: str, last_id: int, millis: int) -> str:
         options = PublishOptions(expected_last_id=last_id, deliver_after_seconds=millis / 1000)
