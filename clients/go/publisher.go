@@ -32,8 +32,8 @@ const (
 	// 5,120 in flight and 256 per frame.
 	leastBytes = 2 << 10
 	// appendedBytes is added for each message of an append, so that a frame of tiny messages stays within a node's
-	// 110,000 list elements.
-	appendedBytes = 32
+	// 10,000 messages.
+	appendedBytes = 64
 
 	// publishTick is how often a publisher with unfinished messages checks their deadlines and retry delays.
 	publishTick = 20 * time.Millisecond

@@ -1138,7 +1138,9 @@ type Progress struct {
 	// of the affected subjects, and does not mean that the stream has reached the head. The subscription continues.
 	Rollback *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	// Set in one frame of each stream. By then, the stream has delivered every message from its start position that was
-	// acknowledged before the call began, on any node. The frame never interrupts an append. It requires a quorum.
+	// acknowledged before the call began, on any node, unless it has been removed. If a limit removed a message in favour
+	// of a later one, the stream includes the later one, unless the client reads more slowly than messages are replaced.
+	// The frame never interrupts an append. It requires a quorum.
 	CaughtUp bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
 	// Set in a pattern's frames before that. They only show that the stream is alive, and carry a position.
 	CatchingUp    bool `protobuf:"varint,4,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`

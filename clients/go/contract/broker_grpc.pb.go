@@ -69,10 +69,11 @@ type BrokerClient interface {
 	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key. To
 	// publish several messages atomically, set PublishRequest.append.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
-	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
-	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
-	// separately, except in a chain of conditions: if a message's expected_last_id is one more than that of the subject's
-	// previous message in the batch, it is rejected whenever that message is (from feature level 5).
+	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call, including those in appends. Returns
+	// one result for each request, in the same order. Messages of one subject get increasing IDs in request order. Each
+	// message is accepted or rejected separately, except in a chain of conditions (from feature level 5): if a message's
+	// expected_last_id is one more than that of the subject's previous message in the batch, it is stored only directly
+	// after that message.
 	PublishBatch(ctx context.Context, in *PublishBatchRequest, opts ...grpc.CallOption) (*PublishBatchResponse, error)
 	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
 	// messages, and each response frame contains one or more results, in request order. Messages of one subject get
@@ -296,10 +297,11 @@ type BrokerServer interface {
 	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key. To
 	// publish several messages atomically, set PublishRequest.append.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
-	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
-	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
-	// separately, except in a chain of conditions: if a message's expected_last_id is one more than that of the subject's
-	// previous message in the batch, it is rejected whenever that message is (from feature level 5).
+	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call, including those in appends. Returns
+	// one result for each request, in the same order. Messages of one subject get increasing IDs in request order. Each
+	// message is accepted or rejected separately, except in a chain of conditions (from feature level 5): if a message's
+	// expected_last_id is one more than that of the subject's previous message in the batch, it is stored only directly
+	// after that message.
 	PublishBatch(context.Context, *PublishBatchRequest) (*PublishBatchResponse, error)
 	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
 	// messages, and each response frame contains one or more results, in request order. Messages of one subject get

@@ -32,9 +32,9 @@ const LEAST_BYTES = 2 << 10;
 
 /**
  * Added for each message of an append, so that a frame of tiny messages stays within a node's
- * 110,000 list elements.
+ * 10,000 messages.
  */
-const APPENDED_BYTES = 32;
+const APPENDED_BYTES = 64;
 
 /** How often a publisher with unfinished messages checks their deadlines and retry delays. */
 const TICK_MILLIS = 20;

@@ -39,8 +39,8 @@ _LEAST_BYTES = 2 << 10
 """The minimum size at which a message is counted. This caps the number of messages at 5,120 in flight and 256 per
 frame."""
 
-_APPENDED_BYTES = 32
-"""Added for each message of an append, so that a frame of tiny messages stays within a node's 110,000 list elements."""
+_APPENDED_BYTES = 64
+"""Added for each message of an append, so that a frame of tiny messages stays within a node's 10,000 messages."""
 
 _TICK = 0.02
 """How often a publisher with unfinished messages checks their deadlines and retry delays."""

@@ -189,8 +189,8 @@ public record NewMessage(
   /**
    * A publisher-chosen key. Publishes that repeat the key within the window are deduplicated.
    *
-   * @param expectedLastKey in a chain of conditions, the key of the previous message, which must
-   *     have received the expected last ID; otherwise empty
+   * @param expectedLastKey in a chain of conditions, the key of the previous message. That message
+   *     must be the subject's last, whichever ID it has received; otherwise empty
    */
   public record Idempotency(String key, int windowSeconds, String expectedLastKey) {
     public Idempotency(String key, int windowSeconds) {

@@ -27,7 +27,7 @@ public final class Failure extends RuntimeException {
           Map.entry("CREDENTIAL_MISSING", "see --token-file, --tls-cert"),
           Map.entry("TIMEOUT", "the command may have taken effect; see --timeout"),
           Map.entry("NOT_A_BROKER", "is this the gRPC port of a RaftBroker node? see --server"),
-          Map.entry("SERVER_TOO_OLD", "its version cannot move replicas; upgrade the nodes"),
+          Map.entry("SERVER_TOO_OLD", "upgrade the nodes"),
           Map.entry(
               "STILL_MOVING",
               "the operation continues in the background; see 'brokerctl cluster' and"

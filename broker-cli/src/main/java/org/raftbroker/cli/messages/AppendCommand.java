@@ -26,8 +26,9 @@ import picocli.CommandLine.ParentCommand;
       "All messages get consecutive IDs, or none is stored."
     })
 public final class AppendCommand implements Callable<Integer> {
-  /** The limit of the API. Checked here too, so that endless input cannot fill the memory. */
+  // The highest limits of any node. Checked here too, so that endless input cannot fill the memory.
   private static final int MAX_MESSAGES = 1_000;
+  private static final int MAX_BYTES = 8 << 20;
 
   @ParentCommand CommandContext parent;
 
@@ -50,6 +51,8 @@ public final class AppendCommand implements Callable<Integer> {
 
   @Mixin MessageOptions options = new MessageOptions();
 
+  private long bytes;
+
   @Override
   public Integer call() throws InterruptedException, IOException {
     Append.Builder append = Append.newBuilder().setSubject(subject);
@@ -68,9 +71,11 @@ public final class AppendCommand implements Callable<Integer> {
   }
 
   private void add(Append.Builder append, ByteString body) {
-    if (append.getMessagesCount() == MAX_MESSAGES) {
+    bytes += body.size();
+    if (append.getMessagesCount() == MAX_MESSAGES || bytes > MAX_BYTES) {
       throw Failure.usage(
-          "an append has at most " + MAX_MESSAGES + " messages; nothing was published");
+          "the input exceeds %s messages or %s bytes, which no append can have; nothing was published"
+              .formatted(MAX_MESSAGES, MAX_BYTES));
     }
     append.addMessagesBuilder().setBody(body).putAllHeaders(options.headers);
   }

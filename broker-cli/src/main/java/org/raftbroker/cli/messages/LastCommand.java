@@ -3,10 +3,9 @@ package org.raftbroker.cli.messages;
 import java.util.concurrent.Callable;
 import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.cli.framework.Servers;
-import org.raftbroker.client.RetryPolicy;
-import org.raftbroker.proto.BrokerGrpc;
-import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.MessageResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -25,11 +24,18 @@ public final class LastCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    // Unlike the library's method, the call itself says why there is no message.
-    FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setLast(true).build();
-    var last =
-        parent.servers().client().call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS);
-    parent.print(Servers.response(last), raw, false, false);
+    MessageResponse last =
+        Servers.response(parent.servers().client().last(subject))
+            .orElseThrow(
+                () ->
+                    new Failure(
+                        "NOT_FOUND",
+                        "",
+                        "\""
+                            + subject
+                            + "\" has no messages, or its last message has expired or was removed",
+                        ExitCode.NOT_FOUND));
+    parent.print(last, raw, false, false);
     return ExitCode.OK;
   }
 }

@@ -58,7 +58,7 @@ public final class Subscription {
   private enum CatchUp {
     NEEDS_TARGET,
     AWAITS_TARGET,
-    /** Sends nothing until it has a new target, because it overtook the previous one. */
+    /** Sends nothing until it has a new target, because the previous one is too early. */
     PAUSED,
     HAS_TARGET,
     /** Has reported that it caught up, or never will. */
@@ -421,6 +421,10 @@ public final class Subscription {
      * caught up.
      */
     boolean take(StoredMessage message) {
+      if (isAfterTarget(message.id()) && MessageFrame.previousId(message.frame()) >= next) {
+        // A limit has removed the last message before the target, so include its replacement.
+        findTarget(CatchUp.PAUSED);
+      }
       if (catchUp == CatchUp.PAUSED || isAfterTarget(message.id())) {
         next = message.id();
         return false;

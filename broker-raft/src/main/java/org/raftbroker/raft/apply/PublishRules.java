@@ -99,8 +99,11 @@ final class PublishRules {
     long lostEnd = Math.max(idFloor, state.lostHistoryEnd(subject, edits.retention));
     boolean isReservedId =
         Math.max(lostEnd, state.head().messageId()) <= expectedId && expectedId <= state.lastId();
-    if ((expectedId == state.head().messageId() || isReservedId)
-        && followsItsPredecessor(message)) {
+    boolean holds =
+        message.expectedLastKey().isEmpty()
+            ? expectedId == state.head().messageId() || isReservedId
+            : hasKey(subject, state.head().messageId(), message.expectedLastKey());
+    if (holds) {
       return OptionalLong.empty();
     }
     if (expectedId == state.lastId() && lostEnd > expectedId && !state.isDeleted()) {
@@ -110,13 +113,9 @@ final class PublishRules {
     return OptionalLong.of(state.head().messageId());
   }
 
-  /** Returns false if the message is part of a chain, and a rival has taken the expected ID. */
-  private boolean followsItsPredecessor(NewMessage message) {
-    if (message.expectedLastKey().isEmpty()) {
-      return true;
-    }
-    KeyState predecessor = key(new KeyName(message.subject(), message.expectedLastKey()));
-    return predecessor != null && predecessor.id() == message.expectedLastId();
+  private boolean hasKey(Subject subject, long id, String key) {
+    KeyState known = key(new KeyName(subject, key));
+    return known != null && known.id() == id;
   }
 
   private long store(NewMessage message) {

@@ -9,6 +9,7 @@ import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -223,7 +224,17 @@ public final class BrokerClient implements AutoCloseable {
    */
   public CompletableFuture<Optional<MessageResponse>> last(String subject) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setLast(true).build();
-    return UnaryCall.orEmpty(call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS));
+    return UnaryCall.map(
+        call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS),
+        Optional::of,
+        failure -> {
+          if (failure.code() == Status.Code.NOT_FOUND) {
+            return Optional.empty();
+          }
+          throw failure.reason().equals("ID_INVALID")
+              ? BrokerClientException.outdated("last", failure.node())
+              : failure;
+        });
   }
 
   /** Reads from the earliest message; see {@link #read(String, StartAt)}. */

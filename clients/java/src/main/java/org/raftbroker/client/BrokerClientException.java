@@ -131,9 +131,16 @@ public final class BrokerClientException extends RuntimeException {
         last.node + ": " + text, Code.RESOURCE_EXHAUSTED, last.node, text, null, last);
   }
 
-  static BrokerClientException cannotRead(String node) {
-    String text = "this node cannot end a read, because it is older than 1.4; upgrade it";
-    return of(Status.UNIMPLEMENTED.withDescription(text).asRuntimeException(), node);
+  /** Returns the error for a method that a node is too old for. */
+  static BrokerClientException outdated(String method, String node) {
+    var info = ErrorInfo.newBuilder().setReason("SERVER_TOO_OLD").build();
+    return of(
+        com.google.rpc.Status.newBuilder()
+            .setCode(Code.UNIMPLEMENTED.value())
+            .setMessage(method + " needs RaftBroker 1.4")
+            .addDetails(Any.pack(info))
+            .build(),
+        node);
   }
 
   static BrokerClientException cancelled(String description, String node) {

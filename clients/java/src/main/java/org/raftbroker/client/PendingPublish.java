@@ -9,10 +9,8 @@ import org.raftbroker.proto.PublishRequest;
 final class PendingPublish {
   private static final int STALLED_FRACTION = 6;
 
-  /**
-   * A surcharge per message of an append, because nodes also limit a frame's number of elements.
-   */
-  private static final int APPENDED_BYTES = 8;
+  /** Added per message of an append, so that a frame stays within a node's 10,000 messages. */
+  private static final int APPENDED_BYTES = 64;
 
   final PublishRequest request;
   final long callOrder;
@@ -51,7 +49,13 @@ final class PendingPublish {
    * Fails the message with an error that describes all attempts. Returns false if it was finished.
    */
   boolean fail(BrokerClientException last) {
-    return id.completeExceptionally(doubts > 0 ? last.inDoubt() : last);
+    // Nodes before 1.4 see an append as a message without a subject.
+    boolean isUnsupported =
+        !request.getAppend().getSubject().isEmpty()
+            && last.description().startsWith("subject is empty");
+    BrokerClientException why =
+        isUnsupported ? BrokerClientException.outdated("append", last.node()) : last;
+    return id.completeExceptionally(doubts > 0 ? why.inDoubt() : why);
   }
 
   /**

@@ -121,7 +121,7 @@ public final class Subscription implements AutoCloseable {
       if (frame.hasProgress()) {
         close();
         if (!hasCaughtUp) {
-          throw BrokerClientException.cannotRead(node);
+          throw BrokerClientException.outdated("read", node);
         }
       }
       return frame;

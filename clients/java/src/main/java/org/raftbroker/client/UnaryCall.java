@@ -4,11 +4,9 @@ import com.google.protobuf.MessageLite;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
-import io.grpc.Status;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -35,16 +33,18 @@ record UnaryCall<Q, A>(
     return result;
   }
 
-  /** Like {@link #map}, but turns {@code NOT_FOUND} into an empty result. */
-  static <A> CompletableFuture<Optional<A>> orEmpty(CompletableFuture<A> response) {
-    CompletableFuture<Optional<A>> result =
+  /** Like {@link #map}, but also converts a failure, to a result or by throwing. */
+  static <A, R> CompletableFuture<R> map(
+      CompletableFuture<A> response,
+      Function<A, R> convert,
+      Function<BrokerClientException, R> recover) {
+    CompletableFuture<R> result =
         response
-            .thenApply(Optional::of)
+            .thenApply(convert)
             .exceptionallyCompose(
                 wrapped ->
                     wrapped.getCause() instanceof BrokerClientException failure
-                            && failure.code() == Status.Code.NOT_FOUND
-                        ? CompletableFuture.completedFuture(Optional.empty())
+                        ? CompletableFuture.completedFuture(recover.apply(failure))
                         : CompletableFuture.failedFuture(wrapped));
     var unused = result.whenComplete((value, failure) -> response.cancel(false));
     return result;

@@ -9,6 +9,7 @@ import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.SubjectState;
 
 /** Reads one page of messages that match a pattern, in journal order. */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
@@ -32,6 +33,7 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
   CompletableFuture<MatchResponse> messages() {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
     var prefetched = shard.reader().prefetch(firstRanges());
+    MatchResponse.Builder response = MatchResponse.newBuilder();
     int left = PatternReader.MAX_BYTES;
     for (int i = 0; i < page.ranges().size() && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
@@ -41,10 +43,29 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
               ? bySubject(range, left)
               : CompletableFuture.completedFuture(new MessageRange(messages, range.toId()));
       reads.add(read);
-      left -= messages == null ? Math.max(range.bytes(), bytesSoFar(read)) : range.bytes();
+      left -= messages == null && read.isDone() ? bytesSoFar(read) : range.bytes();
+      if (messages == null && !includesEnd(read, range)) {
+        response.setReplacedByMillis(
+            Math.max(response.getReplacedByMillis(), replacedByMillis(range)));
+      }
     }
     return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
-        .thenApply(done -> response(reads));
+        .thenApply(done -> complete(response, reads));
+  }
+
+  private static boolean includesEnd(
+      CompletableFuture<MessageRange> read, JournalPage.Range range) {
+    return messagesSoFar(read).stream().anyMatch(message -> message.id() == range.toId());
+  }
+
+  /** Returns when a subject last changed, if it has newer messages instead of a range; else 0. */
+  private long replacedByMillis(JournalPage.Range range) {
+    SubjectState state = shard.reader().subject(range.subject());
+    return state != null
+            && range.toId() < state.firstId()
+            && state.firstId() <= state.head().messageId()
+        ? state.head().millis()
+        : 0;
   }
 
   /** Returns the ranges that fit into one response completely. */
@@ -64,13 +85,15 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
   }
 
   private static int bytesSoFar(CompletableFuture<MessageRange> read) {
-    return read.isDone() && !read.isCompletedExceptionally()
-        ? read.join().messages().stream().mapToInt(message -> message.frame().length).sum()
-        : 0;
+    return messagesSoFar(read).stream().mapToInt(message -> message.frame().length).sum();
   }
 
-  private MatchResponse response(List<CompletableFuture<MessageRange>> reads) {
-    MatchResponse.Builder response = MatchResponse.newBuilder();
+  private static List<StoredMessage> messagesSoFar(CompletableFuture<MessageRange> read) {
+    return read.isDone() && !read.isCompletedExceptionally() ? read.join().messages() : List.of();
+  }
+
+  private MatchResponse complete(
+      MatchResponse.Builder response, List<CompletableFuture<MessageRange>> reads) {
     for (int i = 0; i < reads.size(); i++) {
       JournalPage.Range range = page.ranges().get(i);
       MessageRange read = reads.get(i).join();

@@ -42,6 +42,9 @@ public final class PatternSubscription {
   /** A busy stream sends progress frames less often. A poll can add three seconds to this. */
   private static final long BUSY_PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** How often the target moves to include replacements. A slow client would never reach it. */
+  private static final int MAX_TARGET_MOVES = 32;
+
   enum For {
     CLIENT,
     CLIENT_WITH_PROGRESS,
@@ -71,6 +74,9 @@ public final class PatternSubscription {
   private long reportedPointMillis = Long.MAX_VALUE;
   // Null before it is known, and after the subscription has caught up.
   private @Nullable Target target;
+  private int targetMoves;
+  // See MatchResponse.replaced_by_millis. Keyed by shard, and reset when the target moves.
+  private final Map<Integer, Long> replacedByMillis = new HashMap<>();
   private long sentNanos;
   private long progressNanos;
   private boolean started;
@@ -104,7 +110,13 @@ public final class PatternSubscription {
       findTarget();
     }
     if (!closed && target != null && shards().allMatch(this::hasCaughtUp)) {
-      reportCaughtUp();
+      if (shards().anyMatch(this::lacksReplacement) && targetMoves++ < MAX_TARGET_MOVES) {
+        target = null;
+        replacedByMillis.clear();
+        findTarget();
+      } else {
+        reportCaughtUp();
+      }
     }
     for (int shard = 0; shard < position.getShardsCount() && isReady(); shard++) {
       if (!reading.containsKey(shard) && !stopsAt(shard, position.getShards(shard))) {
@@ -146,6 +158,11 @@ public final class PatternSubscription {
     return target != null
         && target.isReached(shard, current)
         && (checked.get(shard) || current.getReceivedMillis() == 0);
+  }
+
+  /** Returns whether a message was skipped whose replacement may not have been sent yet. */
+  private boolean lacksReplacement(int shard) {
+    return replacedByMillis.getOrDefault(shard, -1L) >= position.getShards(shard).getTimeMillis();
   }
 
   /** Returns whether a shard must wait at a position until the others have caught up. */
@@ -255,6 +272,9 @@ public final class PatternSubscription {
       return;
     }
     checked.set(shard);
+    if (reply.getReplacedByMillis() > 0) {
+      replacedByMillis.merge(shard, reply.getReplacedByMillis(), Math::max);
+    }
     long nowMillis = patterns.clock.millis();
     int sent = 0;
     long bytes = 0;

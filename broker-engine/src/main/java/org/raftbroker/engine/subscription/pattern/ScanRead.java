@@ -99,6 +99,10 @@ final class ScanRead {
       MessageRange run = shard.local().readNow(subject, id, left).join();
       for (StoredMessage message : run.messages()) {
         if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
+          if (message.id() <= shard.reader().firstId(subject)
+              && MessageFrame.previousId(message.frame()) > 0) {
+            response.setReplacedByMillis(shard.reader().lastTimeMillis());
+          }
           position.setNextId(0);
           return;
         }

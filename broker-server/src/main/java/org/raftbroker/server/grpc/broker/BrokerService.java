@@ -170,7 +170,7 @@ public final class BrokerService {
   }
 
   private RateCost batchCost(Caller caller, PublishBatchRequest request) {
-    PublishFrame.checkCount(request.getMessagesCount(), limits);
+    PublishFrame.checkCount(request.getMessagesList(), limits);
     return RateCost.of(quotas, caller, request.getMessagesList());
   }
 

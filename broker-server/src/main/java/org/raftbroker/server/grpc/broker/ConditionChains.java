@@ -16,8 +16,8 @@ import org.raftbroker.server.grpc.call.WireFormat;
 
 /**
  * Converts the messages of one batch in order, and links each message that expects its
- * predecessor's ID to the predecessor's idempotency key. If a rival takes that ID, the rest of the
- * chain fails, even if the batch spans several log entries. Not thread-safe.
+ * predecessor's ID to the predecessor's idempotency key. If a rival comes between them, the rest of
+ * the chain fails, even if the batch spans several log entries. Not thread-safe.
  */
 final class ConditionChains implements Function<PublishRequest, NewMessage> {
   private final Shards shards;

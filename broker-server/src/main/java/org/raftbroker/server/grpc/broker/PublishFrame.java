@@ -87,7 +87,10 @@ final class PublishFrame implements PublishResults {
   private record Valid(int position, NewMessage message, Shard shard) {}
 
   /** Rejects a frame with too few or too many messages, before it is charged to a rate limit. */
-  static void checkCount(int messages, LimitsConfig limits) {
+  static void checkCount(List<PublishRequest> requests, LimitsConfig limits) {
+    // A single append has its own limit.
+    int messages =
+        requests.size() == 1 ? 1 : requests.stream().mapToInt(WireFormat::messageCount).sum();
     if (messages == 0 || messages > limits.maxBatchMessages()) {
       throw new BrokerException(
           Reason.BATCH_INVALID,

@@ -234,7 +234,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     private void accept(Request<PublishStreamRequest> request, FairLimiter.Permit permit) {
       List<PublishRequest> messages = request.message().getMessagesList();
-      PublishFrame.checkCount(messages.size(), limits);
+      PublishFrame.checkCount(messages, limits);
       request
           .message()
           .getResumedSubjectsList()

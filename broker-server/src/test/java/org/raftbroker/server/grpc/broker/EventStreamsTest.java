@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +97,51 @@ final class EventStreamsTest {
     assertThat(batch(single(0), single(2), append("a", "b").setExpectedLastId(3), single(5)))
         .containsExactly(0L, 3L, 5L, 6L);
     assertThat(node.requests.published).hasValue(6);
+
+    node.broker().incIdx(IncIdxRequest.newBuilder().setSubject(ACCOUNT).build());
+    assertThat(batch(single(6), single(7), single(8))).containsExactly(8L, 9L, 10L);
+  }
+
+  /** Regression test: a batch of appends could have ten times as many messages as a plain one. */
+  @Test
+  void messagesOfAppendsCountTowardsTheBatchLimit() {
+    var full = append(Collections.nCopies(1_000, "").toArray(String[]::new));
+    var requests = Collections.nCopies(11, full).toArray(PublishRequest.Builder[]::new);
+
+    assertThat(Rejection.of(() -> batch(requests)).message()).contains("contains 11000 messages");
+  }
+
+  /** Regression test: the old message was gone, and its replacement was beyond the read's end. */
+  @ParameterizedTest
+  @ValueSource(strings = {ACCOUNT, "accounts.>"})
+  void readIncludesTheReplacementOfAMessageThatALimitHasRemoved(String subject) {
+    shard()
+        .apply(
+            Command.createSubject(
+                new Subject(ACCOUNT), new SettingsChange(null, null, 1L, null, null)));
+    for (int reads = 1; reads <= 30; reads++) {
+      publish(append("old"));
+      replaceAfterStoreReads(reads, reads);
+
+      assertThat(read(subject))
+          .as("replaced after %s store reads", reads)
+          .anyMatch(frame -> frame.getId() > 0);
+    }
+  }
+
+  /** Publishes a message after each of the store's next reads with a number in the given range. */
+  private void replaceAfterStoreReads(int from, int to) {
+    var replacement =
+        new Command.AppendBatch(
+            List.of(new NewMessage(new Subject(ACCOUNT), ByteString.EMPTY, 0, Map.of(), null)));
+    AtomicInteger reads = new AtomicInteger();
+    shard().afterRead =
+        () -> {
+          int number = reads.incrementAndGet();
+          if (from <= number && number <= to) {
+            shard().apply(replacement);
+          }
+        };
   }
 
   @Test
@@ -183,16 +229,7 @@ final class EventStreamsTest {
     Subject subject = new Subject(ACCOUNT);
     shard().apply(Command.createSubject(subject, new SettingsChange(null, null, 1L, null, null)));
     publish(append("a"));
-    var replacement =
-        new Command.AppendBatch(
-            List.of(new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null)));
-    AtomicInteger replacements = new AtomicInteger();
-    shard().afterRead =
-        () -> {
-          if (replacements.getAndIncrement() < 20) {
-            shard().apply(replacement);
-          }
-        };
+    replaceAfterStoreReads(1, 20);
 
     assertThat(last().getId()).isEqualTo(21);
   }
