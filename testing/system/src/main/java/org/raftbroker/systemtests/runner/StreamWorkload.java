@@ -1,13 +1,16 @@
 package org.raftbroker.systemtests.runner;
 
 import com.google.protobuf.ByteString;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
@@ -23,8 +26,10 @@ import org.raftbroker.systemtests.runner.StreamHistory.Event;
 final class StreamWorkload implements Workload {
   private static final String SUBJECT = "accounts.1";
   private static final String PATTERN = "accounts.>";
+  private static final Set<String> UNSUPPORTED = Set.of("SERVER_TOO_OLD", "LEVEL_TOO_LOW");
 
   private final BrokerClient client;
+  private final AtomicLong refusals = new AtomicLong();
   private final StreamHistory history = new StreamHistory();
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final List<Future<Void>> writers;
@@ -45,6 +50,9 @@ final class StreamWorkload implements Workload {
   }
 
   private Void write(Method method, Pacer pace) throws InterruptedException, ExecutionException {
+    while (!stopped && !supportsAppends()) {
+      pace.await();
+    }
     Optional<MessageResponse> last = Optional.empty();
     for (int number = 0; !stopped; number++) {
       pace.await();
@@ -57,6 +65,21 @@ final class StreamWorkload implements Workload {
       append(method + "-" + number, end.id());
     }
     return null;
+  }
+
+  /** Returns false until an upgrade from the previous release has been finalized. */
+  private boolean supportsAppends() throws InterruptedException, ExecutionException {
+    try {
+      client.append("probe", Collections.nCopies(2, ByteString.EMPTY)).get();
+      return true;
+    } catch (ExecutionException e) {
+      if (!(e.getCause() instanceof BrokerClientException failure)
+          || !UNSUPPORTED.contains(failure.reason())) {
+        throw e;
+      }
+      refusals.incrementAndGet();
+      return false;
+    }
   }
 
   private Optional<MessageResponse> findLast(Method method, Optional<MessageResponse> known)
@@ -101,7 +124,7 @@ final class StreamWorkload implements Workload {
 
   @Override
   public long progress() {
-    return history.appends();
+    return refusals.get() + history.appends();
   }
 
   /** Returns true only after a writer has failed, which {@link #verify} rethrows. */
@@ -123,6 +146,7 @@ final class StreamWorkload implements Workload {
     try (Stream<MessageResponse> all = client.read(SUBJECT)) {
       history.check(all.map(StreamWorkload::event).toList()).forEach(report::fail);
     }
+    report.require(history.appends() > 0, "no append was acknowledged");
     report.print(
         "streams: %s appends, %s conflicts".formatted(history.appends(), history.conflicts()));
   }

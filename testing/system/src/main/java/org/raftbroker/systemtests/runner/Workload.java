@@ -11,7 +11,7 @@ interface Workload extends AutoCloseable {
     /** Adds live, resuming, replaying and slow subscribers to {@link #PUBLISH}. */
     SUBSCRIBE,
     WILDCARDS,
-    /** Racing conditional appends, and reads that end. Needs the current release throughout. */
+    /** Racing conditional appends, and reads that end. */
     STREAMS,
     QUEUE,
     /** {@link #QUEUE}, with handlers that write to the application's own PostgreSQL. */
