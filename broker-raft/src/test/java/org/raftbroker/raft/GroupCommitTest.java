@@ -207,17 +207,17 @@ class GroupCommitTest {
       GroupCommit commit =
           groupCommit(
               "n1", log, LONG_TIMEOUTS, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
-      NewMessage append =
-          message("a")
-              .followedBy(Collections.nCopies(999, new Content(ByteString.EMPTY, Map.of())));
+      var rest = Collections.nCopies(999, new Content(ByteString.EMPTY, Map.of()));
+      List<NewMessage> messages =
+          List.of(
+              message("acme.a", 0),
+              message("acme.a", 0).followedBy(rest),
+              message("acme.b", 0).followedBy(rest));
 
-      Outcome outcome =
-          commit
-              .publish(List.of(message("a"), append, append, message("a")), null)
-              .get(30, TimeUnit.SECONDS);
+      Outcome outcome = commit.publish(messages, null).get(30, TimeUnit.SECONDS);
 
-      assertThat(outcome).isEqualTo(new Outcome(new long[] {1, 1_001, 2_001, 2_002}, new int[0]));
-      assertThat(log.appliedSubjects).hasSize(4);
+      assertThat(outcome).isEqualTo(new Outcome(new long[] {1, 1_001, 1_000}, new int[0]));
+      assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 1);
     }
   }
 
