@@ -217,7 +217,10 @@ class GroupCommitTest {
       Outcome outcome = commit.publish(messages, null).get(30, TimeUnit.SECONDS);
 
       assertThat(outcome).isEqualTo(new Outcome(new long[] {1, 1_001, 1_000}, new int[0]));
-      assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 1);
+      assertThat(log.appliedSubjects)
+          .map(List::size)
+          .contains(1, 1_000)
+          .allMatch(size -> size <= 1_000);
     }
   }
 

@@ -83,6 +83,8 @@ public final class Subscription {
   private long lastSeenId;
   private CatchUp catchUp;
   private long targetId;
+  // The last target whose message was replaced before it was sent; 0 if none.
+  private long replacedId;
   private int readBytes;
   private boolean reading;
   private boolean drainScheduled;
@@ -124,12 +126,15 @@ public final class Subscription {
   private void findTarget(CatchUp meanwhile) {
     catchUp = meanwhile;
     var unused =
-        subject.currentHead().whenComplete((head, failure) -> onExecutor(() -> onTarget(head)));
+        subject
+            .currentHead()
+            .whenComplete((head, failure) -> onExecutor(() -> onTarget(head, failure)));
   }
 
-  /** Handles a new head, which is null if the shard could not confirm it. */
-  private void onTarget(@Nullable Long head) {
-    if (head == null) {
+  private void onTarget(@Nullable Long head, Throwable failure) {
+    if (head == null && whom == For.READER) {
+      end(subject.rejection(failure));
+    } else if (head == null) {
       catchUp = CatchUp.NEEDS_TARGET;
       progressDue = true;
     } else if (head < lastSeenId && catchUp != CatchUp.PAUSED) {
@@ -143,6 +148,11 @@ public final class Subscription {
 
   private boolean isAfterTarget(long id) {
     return catchUp == CatchUp.HAS_TARGET && id > targetId;
+  }
+
+  /** One replacement is enough, because a slow client might never reach the latest one. */
+  private boolean isReplacementSeen() {
+    return replacedId > 0 && lastSeenId > replacedId;
   }
 
   private void reportCaughtUp() {
@@ -421,8 +431,11 @@ public final class Subscription {
      * caught up.
      */
     boolean take(StoredMessage message) {
-      if (isAfterTarget(message.id()) && MessageFrame.previousId(message.frame()) >= next) {
+      if (isAfterTarget(message.id())
+          && !isReplacementSeen()
+          && MessageFrame.previousId(message.frame()) >= next) {
         // A limit has removed the last message before the target, so include its replacement.
+        replacedId = targetId;
         findTarget(CatchUp.PAUSED);
       }
       if (catchUp == CatchUp.PAUSED || isAfterTarget(message.id())) {

@@ -161,6 +161,20 @@ final class CursorDeliveryTest {
   }
 
   @Test
+  void readFailsIfItCannotMoveItsEndToAReplacement() {
+    publish(ORDERS, 1);
+    var reader = new ReceivingClient(loop, 0).read(delivery, ORDERS, new Start.Earliest());
+    replica.apply(Command.purgeSubject(ORDERS, 1));
+    publish(ORDERS, 1);
+    replica.loseMajority();
+
+    reader.allow(ReceivingClient.ALL);
+
+    assertThat(reader.awaitEnd().reason()).isEqualTo(Reason.NO_QUORUM);
+    assertThat(reader.progress()).isEmpty();
+  }
+
+  @Test
   void subscriptionWithoutAQuorumDeliversButDoesNotSayThatItHasCaughtUp() {
     publish(ORDERS, 3);
     replica.loseMajority();
