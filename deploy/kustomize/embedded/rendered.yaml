@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/envoy: b4c40d88e88391d41d74d73e444c302d8118d299652653ff6593a65789e5b8c9
+        checksum/envoy: a81029960473bc607fb9c5dfd13af22b78ff52f4c4ee25ca17576a6ca49d7457
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:
