@@ -103,9 +103,10 @@ def test_chart_sets_publish_rate_without_restart():
 
 def test_known_json_fields_match_api(with_envoy):
     api = (ROOT / "proto/src/main/proto/broker.proto").read_text()
-    message = re.search(r"^message PublishRequest {(.*?)^}", api, re.MULTILINE | re.DOTALL)[1]
-    fields = {re.sub(r"_(.)", lambda m: m[1].upper(), name) for name in re.findall(r"(\w+) = \d+;", message)}
-    assert set(re.search(r'local MESSAGE = "(.*)"', with_envoy.files["clients.yaml"])[1].split()) == fields
+    known = [set(names.split()) for names in re.findall(r'object\("(.*?)"', with_envoy.files["clients.yaml"])]
+    for request in ("PublishRequest", "Append", "AppendMessage", "PublishBatchRequest", "PublishStreamRequest"):
+        message = re.search(rf"^message {request} {{(.*?)^}}", api, re.MULTILINE | re.DOTALL)[1]
+        assert {re.sub(r"_(.)", lambda m: m[1].upper(), name) for name in re.findall(r"(\w+) = \d+;", message)} in known
 
 
 def test_container_matches_configuration(with_envoy):
