@@ -102,18 +102,25 @@ public final class TestNode implements AutoCloseable {
   }
 
   public static TestNode alone(Path directory, LimitsConfig limits) {
-    return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT, false);
+    return new TestNode(
+        directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT, SHARDS, false);
+  }
+
+  /** Starts a node with one shard, which also serves group requests. */
+  public static TestNode withGroups(Path directory) {
+    return new TestNode(
+        directory, "n1", List.of(member("n1")), LimitsConfig.DEFAULT, PeerConfig.DEFAULT, 1, false);
   }
 
   /** Starts a node that requires API keys. It has one shard, which also serves group requests. */
   static TestNode secured(Path directory) {
     return new TestNode(
-        directory, "n1", List.of(member("n1")), LimitsConfig.DEFAULT, PeerConfig.DEFAULT, true);
+        directory, "n1", List.of(member("n1")), LimitsConfig.DEFAULT, PeerConfig.DEFAULT, 1, true);
   }
 
   /** Starts one member of a multi-node cluster. */
   public static TestNode of(Path directory, String id, List<Member> members, PeerConfig config) {
-    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config, false);
+    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config, SHARDS, false);
   }
 
   private TestNode(
@@ -122,8 +129,9 @@ public final class TestNode implements AutoCloseable {
       List<Member> members,
       LimitsConfig limits,
       PeerConfig peerConfig,
+      int shardCount,
       boolean isSecured) {
-    for (int number = 0; number < (isSecured ? 1 : SHARDS); number++) {
+    for (int number = 0; number < shardCount; number++) {
       replicas.add(
           new TestShard(directory.resolve(id + "-" + number), number, InstantSource.system()));
     }
@@ -146,7 +154,7 @@ public final class TestNode implements AutoCloseable {
     unused = new TestShard(directory.resolve(id + "-unused"));
     // With several shards, group requests are only validated, not served.
     var scheduler = new SystemScheduler(loops.next());
-    var served = isSecured ? replicas.get(0).shards : unused.shards;
+    var served = shardCount == 1 ? replicas.get(0).shards : unused.shards;
     var dispatchers = new Dispatchers(served, InstantSource.system(), scheduler, 1 << 20, 24 << 20);
     var matches =
         new PatternReader(
