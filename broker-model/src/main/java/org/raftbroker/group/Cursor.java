@@ -53,8 +53,17 @@ public final class Cursor {
       return new Open(id, 0, 0, 0, 0);
     }
 
+    /** Returns the state of a message that is due after the given number of failed attempts. */
+    public static Open afterFailures(long id, int failures) {
+      return new Open(id, failures, 0, 0, 0);
+    }
+
     public Open dueAt(long millis) {
       return new Open(id, failures, suspicions, millis, token);
+    }
+
+    public boolean hasDurableLease() {
+      return token != 0;
     }
 
     public boolean hasFailed() {
@@ -82,6 +91,11 @@ public final class Cursor {
    */
   public boolean isStarted() {
     return started;
+  }
+
+  /** Returns whether the cursor must still skip the messages before the group's start time. */
+  public boolean awaitsStart(Group group) {
+    return !started && group.hasStartTime();
   }
 
   /** Positions an unstarted cursor after the given ID. */
@@ -190,6 +204,11 @@ public final class Cursor {
 
   public Timers timers() {
     return timers;
+  }
+
+  /** Returns whether an ID that this cursor treats as settled may have a timer instead. */
+  public boolean mayHaveTimer(long id) {
+    return id <= timers.lastId() && unsettled(id) == null;
   }
 
   public void setTimers(Timers timers) {
@@ -334,6 +353,29 @@ public final class Cursor {
     open.insert(
         open.indexFrom(step.id()),
         new Open(step.id(), failures, suspicions, step.dueMillis(), step.token()));
+  }
+
+  /**
+   * Asserts the invariants that hold between steps.
+   *
+   * @return true, so that the call can be an {@code assert} statement
+   */
+  public boolean checkInvariants(Group group) {
+    long previousId = 0;
+    for (int i = 0; i < open.size(); i++) {
+      assert open.id(i) > previousId : "open IDs are not ascending";
+      previousId = open.id(i);
+    }
+    assert previousId <= passedId : "an open ID has not been passed";
+    assert started || passedId == 0 : "an unstarted cursor has moved";
+    assert timers.count() == 0 || timers.firstId() <= passedId : "a timer has not been passed";
+    if (group.isOrdered()) {
+      assert firstId() >= passedId : "an ordered group has overtaken a message";
+      assert timers.count() == 0 : "an ordered group has timers";
+    }
+    assert !isStopped() || (stoppedId == passedId && open.size() == 0)
+        : "a cursor has moved after a dead letter stopped it";
+    return true;
   }
 
   /**

@@ -88,6 +88,11 @@ public record Group(
     return subjects().isEmpty() ? "" : tenants.nameOf(SubjectPattern.accepted(subjects().get(0)));
   }
 
+  /** Returns whether the group skips messages before a point in time. */
+  public boolean hasStartTime() {
+    return startMillis > 0;
+  }
+
   public boolean isOrdered() {
     return !settings.getUnordered();
   }

@@ -19,6 +19,11 @@ public record Progress(
 
   public static final Progress NONE = new Progress(0, 0, 0, 0, 0, null);
 
+  /** Returns the progress after a group-wide seek: no cursors, and a scan that starts again. */
+  public Progress inNewEpoch() {
+    return new Progress(0, settled, removed, 0, deadLetters, "");
+  }
+
   public boolean isSearching() {
     return searchedName != null;
   }

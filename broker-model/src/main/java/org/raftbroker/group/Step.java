@@ -161,9 +161,9 @@ public record Step(
     };
   }
 
-  /** Returns whether the step records a failure and its reason. */
-  public boolean isFailure() {
-    return kind == Kind.RETRY || kind == Kind.SUSPECT || kind == Kind.EXPIRE;
+  /** Returns whether the step refers to a delivery attempt. Attempts are numbered from 1. */
+  public boolean hasAttempt() {
+    return attempt != 0;
   }
 
   /**

@@ -9,6 +9,10 @@ public record StepResult(boolean isApplied, long resentId) {
   public static final StepResult REJECTED = new StepResult(false, 0);
   public static final StepResult APPLIED = new StepResult(true, 0);
 
+  public static StepResult of(boolean isApplied) {
+    return isApplied ? APPLIED : REJECTED;
+  }
+
   /** Encodes this result as a number, because a log entry's outcome holds one number per step. */
   public long encode() {
     return isApplied ? Math.max(1, resentId) : 0;

@@ -20,6 +20,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.apply.GroupInvariants;
 import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
@@ -99,7 +100,7 @@ public final class TestStore implements AutoCloseable {
   public Applied apply(List<Submission> submissions) {
     Applied applied =
         Applier.apply(view(), new Entry(1, appliedIndex() + 1, nowMillis, submissions));
-    store.write(applied.changes());
+    GroupInvariants.checkWrite(view(), applied.changes(), () -> store.write(applied.changes()));
     return applied;
   }
 

@@ -356,6 +356,11 @@ public record SubjectState(
     return head.millis == 0;
   }
 
+  /** Returns whether any ID has been assigned to a message rather than reserved or skipped. */
+  public boolean hasHadMessages() {
+    return head.messageId != 0;
+  }
+
   public boolean isDeleted() {
     return createdAtMillis == 0;
   }

@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.LeaderConnection.Isolation;
 import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
@@ -219,11 +220,12 @@ public final class Relay {
   /**
    * Forwards a leader's frame after the link has processed it.
    *
-   * @param isBack whether the worker may be waiting for a lease renewal
+   * @param isUrgentRenewal whether the worker may be waiting for a lease renewal
    */
-  void received(ShardLink link, DispatchResponse frame, List<Result> results, boolean isBack) {
+  void received(
+      ShardLink link, DispatchResponse frame, List<Result> results, boolean isUrgentRenewal) {
     if (!sentStatus
-        || isBack
+        || isUrgentRenewal
         || frame.getBatchesCount() > 0
         || frame.getLostCount() > 0
         || frame.getExhausted()
@@ -288,10 +290,10 @@ public final class Relay {
   private boolean isolate() {
     ShardLink asking = null;
     for (ShardLink link : links) {
-      if (link.isIsolated()) {
+      if (link.isolation() == Isolation.CONFIRMED) {
         return true;
       }
-      asking = asking == null && link.asksForIsolation() ? link : asking;
+      asking = asking == null && link.isolation() == Isolation.REQUESTED ? link : asking;
     }
     ShardLink first = asking;
     if (first != null && links.stream().allMatch(link -> link == first || link.isUnused())) {

@@ -1,15 +1,10 @@
 package org.raftbroker.engine.queue;
 
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Deque;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.LeaderConnection.Isolation;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
@@ -23,85 +18,53 @@ import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
-import org.raftbroker.proto.peer.SettleStatus;
 
 /**
- * A worker's state for one shard: its batches and its pending settlements. After an election, the
- * link reports the batches to the new leader and resends the settlements. Confined to the relay's
- * event loop.
+ * Keeps one worker attached to the leader of one shard, across elections and splits. The worker's
+ * {@linkplain WorkerBatches batches} and {@linkplain PendingSettlements settlements} outlive each
+ * {@link LeaderConnection}: the next connection claims the batches and repeats the settlements.
+ *
+ * <p>A link is <em>disconnected</em> at first and after each failure, and {@link #check} reconnects
+ * it. Once the leader has confirmed that the worker has <em>left</em>, the link ignores frames and
+ * does not reconnect. Confined to the relay's event loop.
  */
 final class ShardLink {
-  private static final long PING_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  /** The time that a worker needs to fail over to another node while its leases are still valid. */
-  private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
-
   /**
-   * The link is considered broken if no frame arrives for this long, because a healthy leader
+   * The connection is considered broken if no frame arrives for this long, because a healthy leader
    * responds to every ping.
    */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**
-   * Maximum number of settlements per frame, chosen so that a frame stays within its size limit
-   * even with maximum-length subjects and reasons.
-   */
-  private static final int MAX_FRAME_SETTLEMENTS = 2_000;
-
-  /** Heap usage of a settlement and its lease, excluding their strings. */
-  private static final int SETTLEMENT_BYTES = 200;
-
-  /** The actions that report a handler's result. */
-  private static final Set<Settlement.Action> OUTCOMES =
-      Set.of(Settlement.Action.ACK, Settlement.Action.RETRY, Settlement.Action.DEAD_LETTER);
-
   private final Relay relay;
   private final int shard;
+  private final WorkerBatches batches = new WorkerBatches();
+  private final PendingSettlements settlements = new PendingSettlements();
   private HashRange range;
-  private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
-  private final Deque<Settlement> inFlight = new ArrayDeque<>();
 
-  // The lease extensions that a leader has accepted, keyed by token. An extension is kept until a
-  // lease with that token is settled.
-  private final Map<Long, Extension> extensions = new HashMap<>();
+  // Null while the link is disconnected.
+  private @Nullable LeaderConnection connection;
 
-  private record Extension(Settlement settlement, long acceptedNanos) {}
-
-  // The connection to the shard leader, or null between connection attempts.
-  private @Nullable Link link;
-  private String leader = "";
+  // The number of the last connection. A leader lets only a later connection replace an earlier
+  // one.
   private int attempt;
-  private long connectedNanos;
-  private long contactNanos;
+  private long lastFrameNanos;
+  private LeaseValidity validity;
   private GroupStatus status =
       GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
-  private int inFlightTextBytes;
-  private long unconfirmedBytes;
-  private int lent;
-  private boolean hasWork;
   private boolean hasReported;
   private boolean hasLeft;
-  private boolean isExhausted;
-  private boolean isDrained;
-  private long pingedNanos;
-  // The time until which the worker may rely on its leases, as confirmed by a leader.
-  private long heldUntilNanos;
-  private boolean isConfirmed;
-  // The sequence number of the leader's request to isolate the worker (0 if there is no request),
-  // and the last sequence number that was confirmed.
-  private int isolation;
-  private int confirmedIsolation;
 
   ShardLink(Relay relay, HashRange range) {
     this.relay = relay;
     this.shard = range.number();
     this.range = range;
-    this.contactNanos = relay.loop.nanoTime();
-    this.heldUntilNanos = contactNanos + Link.HELD_NANOS;
+    this.lastFrameNanos = nanos();
+    this.validity = LeaseValidity.unconfirmed(lastFrameNanos);
   }
 
+  /** Adds a lease that the worker has brought from its previous stream. */
   void hold(Lease lease) {
-    leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
+    batches.hold(lease);
   }
 
   /**
@@ -114,23 +77,11 @@ final class ShardLink {
     ShardLink child = new ShardLink(relay, range.child());
     range = range.kept();
     child.attempt = attempt;
-    child.contactNanos = contactNanos;
-    child.heldUntilNanos = heldUntilNanos;
-    child.isConfirmed = isConfirmed;
+    child.lastFrameNanos = lastFrameNanos;
+    child.validity = validity;
     child.hasLeft = hasLeft;
-    for (List<Lease> batch : leasesByToken.values()) {
-      batch.stream().filter(child::owns).forEach(child::hold);
-    }
-    leasesByToken
-        .keySet()
-        .removeAll(child.leasesByToken.keySet()); // all leases of a batch have the same subject
-    child.extensions.putAll(extensions);
-    child.extensions.keySet().retainAll(child.leasesByToken.keySet());
-    extensions.keySet().retainAll(leasesByToken.keySet());
-    List<Settlement> all = List.copyOf(inFlight);
-    inFlight.clear();
-    inFlightTextBytes = 0;
-    all.forEach(one -> (child.owns(one.getLease()) ? child : this).settle(List.of(one)));
+    batches.moveTo(child.batches, child::owns);
+    settlements.moveTo(child.settlements, child::owns);
     return child;
   }
 
@@ -138,309 +89,256 @@ final class ShardLink {
     return range.contains(Subject.accepted(lease.getSubject()));
   }
 
+  /** Replaces a deposed or silent leader, and pings. The relay calls this on every tick. */
+  void check() {
+    long nowNanos = nanos();
+    if (connection != null && !hasLeft && (isSilent(connection) || isDeposed(connection))) {
+      giveUp(connection);
+    }
+    connect();
+    if (connection != null && isPingDue(connection, nowNanos)) {
+      connection.ping(nanos());
+    }
+  }
+
+  private boolean isSilent(LeaderConnection current) {
+    return Math.min(nanos() - lastFrameNanos, nanos() - current.openedNanos) > SILENCE_NANOS;
+  }
+
+  private boolean isDeposed(LeaderConnection current) {
+    String leader = relay.leaders.of(shard);
+    return leader != null && !leader.equals(current.leader);
+  }
+
+  private boolean isPingDue(LeaderConnection current, long nowNanos) {
+    long elapsedNanos = nowNanos - current.pingedNanos();
+    return validity.isDoubtful(nowNanos)
+        ? elapsedNanos > 0 // unless this check has just connected, and so pinged
+        : elapsedNanos >= LeaseValidity.PING_NANOS;
+  }
+
+  /** Connects a disconnected link if a leader is known. Otherwise, the next check tries again. */
   void connect() {
-    String member = relay.leaders.of(shard);
-    if (relay.isClosed() || hasLeft || link != null || member == null) {
-      return; // the next check tries again
+    String leader = relay.leaders.of(shard);
+    if (connection != null || hasLeft || relay.isClosed() || leader == null) {
+      return;
     }
     int thisAttempt = ++attempt;
-    leader = member;
-    connectedNanos = relay.loop.nanoTime();
-    Worker.Builder worker = relay.worker.toBuilder();
-    // Also report the leases of in-flight settlements. A batch ends before its settlements are
-    // committed, so the leader may have lost those settlements.
-    inFlight.stream()
-        .filter(settlement -> OUTCOMES.contains(settlement.getAction()))
-        .map(Settlement::getLease)
-        .filter(lease -> !leasesByToken.containsKey(lease.getToken()))
-        .forEach(worker::addHeld);
-    leasesByToken.values().removeIf(List::isEmpty);
-    leasesByToken.values().forEach(worker::addAllHeld);
-    link =
+    long nowNanos = nanos();
+    Link link =
         relay.leaders.attach(
-            member,
-            Attach.newBuilder()
-                .setShard(shard)
-                .setGroupId(relay.groupId)
-                .setWorker(worker)
-                .setAttempt(attempt)
-                .setModulus(range.modulus())
-                .setBorrows(relay.lends())
-                .setDurable(relay.isDurable)
-                .setVisibilityMillis(relay.visibilityMillis)
-                .build(),
+            leader,
+            attachRequest(),
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
-    ping();
-    repeatExtensions();
-    sendInFrames(List.copyOf(inFlight));
-    send(relay.state());
+    batches.endLost();
+    connection = new LeaderConnection(leader, link, nowNanos);
+    connection.ping(nowNanos);
+    connection.settle(settlements.repeat(nowNanos));
+    connection.send(relay.state());
   }
 
-  private void ping() {
-    pingedNanos = relay.loop.nanoTime();
-    send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
-  }
-
-  /**
-   * Resends each lease extension with its remaining time, because extensions exist only in the
-   * leader's memory.
-   */
-  private void repeatExtensions() {
-    for (Extension extension : extensions.values()) {
-      long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
-      long leftMillis = extension.settlement.getLeaseMillis() - usedMillis;
-      if (leftMillis > 0) {
-        inFlight.addFirst(extension.settlement.toBuilder().setLeaseMillis(leftMillis).build());
-        inFlightTextBytes += textBytes(extension.settlement);
-      }
-    }
-    extensions.clear();
+  private Attach attachRequest() {
+    Worker.Builder worker = relay.worker.toBuilder();
+    // A batch ends before its settlements are committed, so an election may have lost them. Claim
+    // those leases too, or the next leader would reject the repeated settlements.
+    settlements
+        .finishedLeases()
+        .filter(lease -> !batches.tokens().contains(lease.getToken()))
+        .forEach(worker::addHeld);
+    batches.leases().forEach(worker::addHeld);
+    return Attach.newBuilder()
+        .setShard(shard)
+        .setGroupId(relay.groupId)
+        .setWorker(worker)
+        .setAttempt(attempt)
+        .setModulus(range.modulus())
+        .setBorrows(relay.lends())
+        .setDurable(relay.isDurable)
+        .setVisibilityMillis(relay.visibilityMillis)
+        .build();
   }
 
   void disconnect() {
-    if (link != null) {
-      link.close();
-    }
-    link = null;
-    attempt++;
-    unconfirmedBytes = 0;
-    lent = 0;
-    hasWork = false;
-    isExhausted = false;
-    isDrained = false;
-    isolation = 0;
-    confirmedIsolation = 0;
+    ifConnected(LeaderConnection::close);
+    connection = null;
   }
 
-  /** Disconnects from a deposed or unresponsive leader, and connects to the current leader. */
-  void check() {
-    long nowNanos = relay.loop.nanoTime();
-    String member = relay.leaders.of(shard);
-    boolean isSilent =
-        nowNanos - contactNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
-    if (link != null && !hasLeft && (isSilent || (member != null && !member.equals(leader)))) {
-      giveUp();
-    }
-    connect();
-    // Ping more often while the leader is new or is not confirmed by a majority.
-    boolean isDoubtful = !isConfirmed || heldNanos() < Link.HELD_NANOS - 3 * PING_NANOS;
-    if (nowNanos - pingedNanos >= (isDoubtful ? 1 : PING_NANOS)) {
-      ping();
-    }
-  }
-
-  private void giveUp() {
+  private void giveUp(LeaderConnection failed) {
     disconnect();
-    relay.leaders.suspect(shard, leader);
-    relay.lend(null);
+    relay.leaders.suspect(shard, failed.leader);
+    relay.lend(null); // other shards can use the slots that this leader had borrowed
   }
 
   private void receive(int ofAttempt, DispatchResponse frame) {
-    if (ofAttempt != attempt || hasLeft) {
+    LeaderConnection current = connection;
+    if (current == null || ofAttempt != attempt || hasLeft) {
       return;
     }
     if (frame.hasRefusal()) {
-      rejected(BrokerException.of(frame.getRefusal()));
+      onRejected(current, BrokerException.of(frame.getRefusal()));
       return;
     }
-    contactNanos = relay.loop.nanoTime();
-    boolean isBack = frame.hasHeldUntilNanos() && confirm(frame.getHeldUntilNanos());
-    isolation = frame.hasIsolation() ? frame.getIsolation() : isolation;
+    lastFrameNanos = nanos();
+    current.onFrame(frame);
+    boolean isUrgentRenewal = frame.hasHeldUntilNanos() && renew(frame.getHeldUntilNanos());
     for (DispatchedBatch batch : frame.getBatchesList()) {
-      batch.getMessagesList().forEach(message -> hold(message.getLease()));
-      unconfirmedBytes += batch.getSerializedSize();
+      batch.getMessagesList().forEach(message -> batches.hold(message.getLease()));
     }
-    // A lost batch keeps its slot, but must not be reported to the next leader.
-    frame.getLostList().forEach(token -> leasesByToken.replace(token, List.of()));
-    frame.getEndedList().forEach(leasesByToken::remove);
-    lent = Math.max(0, lent - frame.getBatchesCount() - frame.getReturned());
-    hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
+    frame.getLostList().forEach(batches::lose);
+    frame.getEndedList().forEach(batches::end);
+    List<Relay.Result> results =
+        settlements.complete(frame.getSettleStatusesList(), lastFrameNanos);
+    settlements.retainExtensions(batches.tokens());
+    if (frame.hasStatus()) {
+      status = frame.getStatus();
+    }
+    hasReported |= current.hasWork() || current.isExhausted();
     hasLeft = frame.getLeft();
-    isExhausted = frame.hasExhausted() ? frame.getExhausted() : isExhausted;
-    hasReported |= hasWork || isExhausted;
-    isDrained |= frame.getDrained();
-    status = frame.hasStatus() ? frame.getStatus() : status;
-    List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
-    for (SettleStatus result : frame.getSettleStatusesList()) {
-      Settlement responded = inFlight.remove();
-      inFlightTextBytes -= textBytes(responded);
-      if (responded.getAction() != Settlement.Action.EXTEND) {
-        results.add(new Relay.Result(responded.getLease(), result));
-        extensions.remove(responded.getLease().getToken());
-      } else if (result == SettleStatus.SETTLED && responded.getLeaseMillis() > 0) {
-        extensions.put(responded.getLease().getToken(), new Extension(responded, contactNanos));
-      }
+    relay.received(this, frame, results, isUrgentRenewal && hasLeases());
+  }
+
+  /** Applies a leader's renewal. Returns whether the worker must be told of it immediately. */
+  private boolean renew(long untilNanos) {
+    if (!validity.isExtendedBy(untilNanos, lastFrameNanos)) {
+      return false;
     }
-    extensions.keySet().retainAll(leasesByToken.keySet());
-    relay.received(this, frame, results, isBack && hasLeases());
+    boolean isUrgent = validity.isRenewalUrgent(lastFrameNanos);
+    validity = new LeaseValidity(untilNanos, true);
+    return isUrgent;
   }
 
-  /**
-   * Records a lease renewal from the leader. Returns whether it is the first renewal after a gap.
-   */
-  private boolean confirm(long untilNanos) {
-    boolean isLater =
-        isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - contactNanos > MOVE_NANOS;
-    boolean isBack = isLater && (!isConfirmed || heldNanos() < 2 * MOVE_NANOS - PING_NANOS);
-    if (isLater) {
-      heldUntilNanos = untilNanos;
-      isConfirmed = true;
+  private void onRejected(LeaderConnection current, BrokerException rejection) {
+    if (isFatal(rejection.reason())) {
+      relay.end(rejection);
+    } else {
+      giveUp(current);
     }
-    return isBack;
   }
 
-  boolean isConfirmed() {
-    return isConfirmed;
+  private boolean isFatal(Reason reason) {
+    // The other shards may not have received their copy of a new group yet.
+    boolean isGroupDeleted = reason == Reason.GROUP_NOT_FOUND && shard == GroupService.SHARD;
+    return isGroupDeleted || reason == Reason.WORKER_REPLACED;
   }
 
-  /** Returns how long the worker may still rely on its leases. */
-  long heldNanos() {
-    return heldUntilNanos - relay.loop.nanoTime();
+  /** Sends settlements now or on the next connection, and keeps them until they have a result. */
+  void settle(List<Settlement> added) {
+    added.forEach(settlements::add);
+    ifConnected(current -> current.settle(added));
   }
 
-  boolean hasLeases() {
-    for (List<Lease> leases : leasesByToken.values()) {
-      if (!leases.isEmpty()) {
-        return true;
-      }
+  /** Sends a request that is dropped if the link is disconnected. */
+  void send(DispatchRequest request) {
+    ifConnected(current -> current.send(request));
+  }
+
+  void lend(int slots) {
+    ifConnected(current -> current.lend(slots));
+  }
+
+  void confirmRead() {
+    ifConnected(LeaderConnection::confirmRead);
+  }
+
+  void confirmIsolation() {
+    ifConnected(LeaderConnection::confirmIsolation);
+  }
+
+  private void ifConnected(Consumer<LeaderConnection> action) {
+    if (connection != null) {
+      action.accept(connection);
     }
-    return false;
-  }
-
-  /** Returns whether the worker holds leases from a leader that this node can no longer reach. */
-  boolean endangersLeases() {
-    return isConfirmed && isCutOff() && hasLeases();
   }
 
   /** Abandons the worker's batches, and returns their tokens. */
   List<Long> loseAll() {
-    List<Long> tokens =
-        leasesByToken.entrySet().stream()
-            .filter(held -> !held.getValue().isEmpty())
-            .map(Map.Entry::getKey)
-            .toList();
-    tokens.forEach(token -> leasesByToken.put(token, List.of()));
-    return tokens;
+    return batches.loseAll();
   }
 
-  boolean asksForIsolation() {
-    return isolation != 0;
+  boolean hasLeases() {
+    return batches.hasLeases();
   }
 
-  boolean isIsolated() {
-    return isolation != 0 && isolation == confirmedIsolation;
+  /** Returns whether any leader has renewed the worker's leases through this link. */
+  boolean isConfirmed() {
+    return validity.isConfirmed();
   }
 
-  void confirmIsolation() {
-    confirmedIsolation = isolation;
-    send(DispatchRequest.newBuilder().setIsolated(isolation).build());
+  /** Returns how long the worker may still rely on its leases. */
+  long heldNanos() {
+    return validity.remainingNanos(nanos());
   }
 
-  /** Returns whether the worker holds no batches from this shard and cannot receive any. */
-  boolean isUnused() {
-    return lent == 0 && !hasLeases();
+  /** Returns whether no leader with a quorum has responded for longer than an election takes. */
+  boolean isCutOff() {
+    return !hasLeft && validity.requiresFailover(nanos());
   }
 
-  private void rejected(BrokerException rejection) {
-    // Treat a missing group as fatal only on shard 0, because other shards may not have received
-    // their copy of the group yet.
-    if (rejection.reason() == Reason.WORKER_REPLACED
-        || (rejection.reason() == Reason.GROUP_NOT_FOUND && shard == GroupService.SHARD)) {
-      relay.end(rejection);
-    } else {
-      giveUp();
-    }
+  /** Returns whether the worker holds leases from a leader that this node can no longer reach. */
+  boolean endangersLeases() {
+    return isConfirmed() && isCutOff() && hasLeases();
   }
 
-  void settle(List<Settlement> settlements) {
-    inFlight.addAll(settlements);
-    settlements.forEach(settlement -> inFlightTextBytes += textBytes(settlement));
-    sendInFrames(settlements);
-  }
-
-  private void sendInFrames(List<Settlement> settlements) {
-    for (int from = 0; from < settlements.size(); from += MAX_FRAME_SETTLEMENTS) {
-      send(
-          DispatchRequest.newBuilder()
-              .addAllSettlements(
-                  settlements.subList(
-                      from, Math.min(settlements.size(), from + MAX_FRAME_SETTLEMENTS)))
-              .build());
-    }
-  }
-
-  void lend(int slots) {
-    lent += slots;
-    send(DispatchRequest.newBuilder().setLent(slots).build());
-  }
-
-  void confirmRead() {
-    if (unconfirmedBytes >= Link.CONFIRMED_BYTES) {
-      send(DispatchRequest.newBuilder().setReadBytes(unconfirmedBytes).build());
-      unconfirmedBytes = 0;
-    }
-  }
-
-  void send(DispatchRequest request) {
-    if (link != null) {
-      link.send(request);
-    }
+  Isolation isolation() {
+    return connection == null ? Isolation.NONE : connection.isolation();
   }
 
   int batches() {
-    return leasesByToken.size();
+    return batches.tokens().size();
   }
 
   /** Returns the number of the worker's slots that this shard holds. */
   int slots() {
-    return batches() + lent;
+    return batches() + lentSlots();
   }
 
-  /** Returns the heap usage of the pending settlements. */
+  private int lentSlots() {
+    return connection == null ? 0 : connection.lentSlots();
+  }
+
+  /** Returns whether the worker holds no leases from this shard and cannot receive any. */
+  boolean isUnused() {
+    return lentSlots() == 0 && !hasLeases();
+  }
+
+  /** Returns the heap usage of the settlements without a result. */
   int inFlightBytes() {
-    return SETTLEMENT_BYTES * inFlight.size() + inFlightTextBytes;
+    return settlements.inFlightBytes();
   }
 
-  private static int textBytes(Settlement settlement) {
-    return Character.BYTES
-        * (settlement.getReason().length() + settlement.getLease().getSubject().length());
-  }
-
-  /** Returns whether a leader has said if it has work. */
+  /** Returns whether any leader has said if it has work. */
   boolean hasReported() {
     return hasReported;
   }
 
   boolean hasWork() {
-    return hasWork;
+    return connection != null && connection.hasWork();
   }
 
   boolean isExhausted() {
-    return isExhausted;
+    return connection != null && connection.isExhausted();
   }
 
+  /** Returns whether the leader sends no further batches, and all settlements have a result. */
   boolean isDrained() {
-    return isDrained && inFlight.isEmpty();
+    return connection != null && connection.isDrained() && !settlements.hasInFlight();
   }
 
   boolean hasLeft() {
     return hasLeft;
   }
 
-  /**
-   * Returns whether the shard's leader has gone without quorum confirmation for longer than an
-   * election takes.
-   */
-  boolean isCutOff() {
-    return !hasLeft && heldNanos() < MOVE_NANOS;
-  }
-
+  /** Returns the leader's last status, or the reason why it is out of date. */
   GroupStatus status() {
-    if (relay.loop.nanoTime() - contactNanos >= SILENCE_NANOS) {
+    if (nanos() - lastFrameNanos >= SILENCE_NANOS) {
       return status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
     }
-    return link != null
+    return connection != null
         ? status
         : status.toBuilder().setIdleBecause(GroupStatus.Idle.NEW_LEADER).build();
+  }
+
+  private long nanos() {
+    return relay.loop.nanoTime();
   }
 }

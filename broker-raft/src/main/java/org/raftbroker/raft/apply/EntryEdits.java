@@ -27,6 +27,8 @@ import org.raftbroker.storage.SubjectState;
  * Changes that only one rule class reads are kept in that class.
  */
 final class EntryEdits {
+  /** The number that {@link #peek} reports for a subject without a state. */
+  static final long NO_NUMBER = 0;
 
   /** The state before the entry. */
   final ShardView view;
@@ -86,10 +88,10 @@ final class EntryEdits {
     return state == null ? newSubject(subject, ++lastSubjectNumber) : state;
   }
 
-  /** Like {@link #subject}, but has no side effects: a new subject has number 0. */
+  /** Like {@link #subject}, but has no side effects: a new subject has {@link #NO_NUMBER}. */
   SubjectState peek(Subject subject) {
     SubjectState state = known(subject);
-    return state == null ? newSubject(subject, 0) : state;
+    return state == null ? newSubject(subject, NO_NUMBER) : state;
   }
 
   private SubjectState newSubject(Subject subject, long number) {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -25,10 +26,14 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
 /**
- * Keeps the pending-work index and group backlogs consistent with the subjects while one entry is
- * applied. A subject is in a group's index while its cursor has a backlog, and the group's backlog
- * is the sum of its cursors' backlogs. Subjects that predate a group are indexed on their next
- * publish, or when the group's scan reaches them.
+ * Updates the groups when an entry publishes, removes or forgets messages. A subject is in a
+ * group's <em>pending-work index</em> while its cursor has a backlog, together with a lower bound
+ * on the time at which its next message is due. The group's backlog is the sum over these subjects;
+ * see {@link GroupInvariants}. Subjects that predate a group are indexed on their next publish, or
+ * when the group's scan reaches them.
+ *
+ * <p>One entry can affect every group of many subjects, so three budgets bound its work. The scan
+ * continues in a later entry, and the leader proposes the timer changes that did not fit.
  */
 final class PendingWork {
   /**
@@ -41,22 +46,23 @@ final class PendingWork {
    * The number of timers that one entry deletes individually; the leader removes the rest. Must be
    * identical on all replicas.
    */
-  private static final int REMOVED_TIMERS = 4_096;
+  private static final int MAX_REMOVED_TIMERS = 4_096;
 
   /**
    * Once the cursors whose timers an entry has changed hold this many open IDs (4 MiB of heap), the
    * entry leaves further timer changes to the leader. Must be identical on all replicas.
    */
-  private static final int RETAINED_IDS = 128 * Cursor.MAX_OPEN;
+  private static final int MAX_RETAINED_IDS = 128 * Cursor.MAX_OPEN;
 
   private final ShardView view;
   private final GroupEdits edits;
   private final long nowMillis;
   private final Map<CursorKey, Group> woken = new LinkedHashMap<>();
+  // The open IDs that each cursor has charged to the ID budget.
   private final Map<CursorKey, Long> retainedIds = new HashMap<>();
-  private long idBudget = RETAINED_IDS;
+  private long idBudget = MAX_RETAINED_IDS;
   private int searchBudget = SEARCHED_SUBJECTS;
-  private int timerBudget = REMOVED_TIMERS;
+  private int timerBudget = MAX_REMOVED_TIMERS;
 
   PendingWork(ShardView view, GroupEdits edits, long nowMillis) {
     this.view = view;
@@ -75,22 +81,37 @@ final class PendingWork {
         enter(group, subject, before, after, dueMillis);
         continue;
       }
-      if (after.lastId() == before.head().messageId() + 1 && !after.spansRestore()) {
-        edits.counts(group).backlog++;
-      } else {
-        Cursor cursor = edits.cursor(group, subject);
-        edits.counts(group).backlog += after.backlog(cursor) - before.backlog(cursor);
-      }
-      if (!group.isOrdered() && dueMillis < pending.dueMillis()) {
-        edits.schedule(group, subject, dueMillis);
-      }
-      if (!group.isOrdered()
-          && dueMillis > nowMillis
-          && !LegacyRule.NO_TIMERS.appliesAt(view.level())) {
-        defer(group, subject, after.lastId(), dueMillis);
+      edits.counts(group).backlog += backlogGrowth(group, subject, before, after);
+      // In an ordered group, the message waits for its predecessors, whatever its due time.
+      if (!group.isOrdered()) {
+        if (dueMillis < pending.dueMillis()) {
+          edits.schedule(group, subject, dueMillis);
+        }
+        if (dueMillis > nowMillis && mayCreateTimers()) {
+          defer(group, subject, after.lastId(), dueMillis);
+        }
       }
       wake(group, subject);
     }
+  }
+
+  /** Reads the cursor only if the message follows reserved or skipped IDs, which also count. */
+  private long backlogGrowth(
+      Group group, Subject subject, SubjectState before, SubjectState after) {
+    boolean followsMessage = after.lastId() == before.head().messageId() + 1;
+    if (followsMessage && !after.spansRestore()) {
+      return 1;
+    }
+    Cursor cursor = edits.cursor(group, subject);
+    return after.backlog(cursor) - before.backlog(cursor);
+  }
+
+  private boolean mayCreateTimers() {
+    return mayChangeTimers() && !LegacyRule.NO_TIMERS.appliesAt(view.level());
+  }
+
+  private boolean mayChangeTimers() {
+    return idBudget > 0;
   }
 
   /**
@@ -98,19 +119,18 @@ final class PendingWork {
    * the cursor is too far behind, the leader creates the timer when it reaches the message.
    */
   private void defer(Group group, Subject subject, long id, long dueMillis) {
-    if (idBudget <= 0) {
+    Cursor cursor = edits.cursor(group, subject);
+    if (cursor.awaitsStart(group)) {
       return;
     }
-    Cursor cursor = edits.cursor(group, subject);
-    if (cursor.isStarted() || group.startMillis() == 0) {
-      if (cursor.apply(group, Step.defer(subject, id, dueMillis))) {
-        edits.timers(group, subject).add(cursor, Cursor.Open.untried(id).dueAt(dueMillis));
-      }
-      retain(group, subject, cursor); // also saves decoding the cursor for the next message
+    if (cursor.apply(group, Step.defer(subject, id, dueMillis))) {
+      edits.timers(group, subject).add(cursor, Cursor.Open.untried(id).dueAt(dueMillis));
     }
+    putAndCharge(group, subject, cursor); // even if unchanged, to save decoding it again
   }
 
-  private void retain(Group group, Subject subject, Cursor cursor) {
+  /** Stores a cursor, and charges its open IDs to the budget, once per entry. */
+  private void putAndCharge(Group group, Subject subject, Cursor cursor) {
     long openIds = cursor.unsettled(1, cursor.passedId());
     Long charged = retainedIds.put(new CursorKey(group.epoch(), subject), openIds);
     idBudget -= openIds - (charged == null ? 0 : charged);
@@ -133,6 +153,7 @@ final class PendingWork {
     if (hasStarted) {
       edits.put(group, subject, cursor);
     }
+    // The due times of earlier messages would take a read, so use the earliest that is possible.
     boolean isOnlyLast = cursor.backlog(after.firstId(), after.head().messageId()) == 1;
     long dueMillis =
         isOnlyLast ? lastDueMillis : Math.max(after.createdAtMillis(), group.startMillis());
@@ -147,79 +168,108 @@ final class PendingWork {
    * instead.
    */
   boolean start(Group group, Subject subject, Cursor cursor, SubjectState state) {
-    long startMillis = group.startMillis();
-    if (!cursor.isEmpty() || (startMillis == 0 && state.lastId() == 0)) {
+    if (!cursor.isEmpty()) {
       return false;
     }
-    if (state.head().messageId() == 0 || state.head().millis() < startMillis) {
-      cursor.startAfter(state.lastId());
-    } else if (startMillis > 0 && state.createdAtMillis() >= startMillis) {
-      cursor.startAfter(0);
-    } else if (startMillis > 0 && state.evictedId() < state.firstId()) {
-      cursor.startAfter(view.firstIdAtOrAfter(subject, startMillis) - 1);
+    OptionalLong skippedId =
+        group.hasStartTime()
+            ? lastIdBefore(group.startMillis(), subject, state)
+            : lastIdBeforeFirstMessage(state);
+    skippedId.ifPresent(cursor::startAfter);
+    return skippedId.isPresent();
+  }
+
+  /** Returns the last ID before a log time, or 0 for none. Empty if only the archive knows it. */
+  private OptionalLong lastIdBefore(long millis, Subject subject, SubjectState state) {
+    if (!state.hasHadMessages() || state.head().millis() < millis) {
+      return OptionalLong.of(state.lastId());
     }
-    return cursor.isStarted();
+    if (state.createdAtMillis() >= millis) {
+      return OptionalLong.of(0);
+    }
+    boolean isAllLocal = state.evictedId() < state.firstId();
+    return isAllLocal
+        ? OptionalLong.of(view.firstIdAtOrAfter(subject, millis) - 1)
+        : OptionalLong.empty();
+  }
+
+  /** Returns the last ID of a subject that has IDs but has never had a message; otherwise empty. */
+  private static OptionalLong lastIdBeforeFirstMessage(SubjectState state) {
+    return state.lastId() > 0 && !state.hasHadMessages()
+        ? OptionalLong.of(state.lastId())
+        : OptionalLong.empty();
   }
 
   /**
-   * Records that a subject's first ID has advanced. Cursors are unchanged, because a worker may
-   * still settle a removed message; the leader skips the remaining IDs.
+   * Records that a subject's first ID has advanced. The removed IDs leave the backlog, but stay
+   * unsettled in the cursors, because a worker may still settle one; the leader skips the others. A
+   * timer that does not fit the budgets stays in the backlog until the leader has skipped it.
    */
   void removed(Subject subject, SubjectState before, SubjectState after) {
-    long lastId = Math.min(after.firstId() - 1, before.head().messageId());
-    Map<Long, Long> reserved = reservedIdsByCursor(subject, before, lastId);
+    long firstKeptId = after.firstId();
+    long lastRemovedId = Math.min(firstKeptId - 1, before.head().messageId());
+    Map<Long, Long> reserved = reservedIdsByCursor(subject, before, lastRemovedId);
     for (Group group : edits.groupsOf(subject)) {
-      Pending pending = edits.pending(group, subject);
-      if (pending == null) {
+      if (!isIndexed(group, subject)) {
         continue;
       }
       Cursor cursor = edits.cursor(group, subject);
-      long backlog = before.backlog(cursor);
-      boolean losesTimers = cursor.timers().firstId() < after.firstId();
+      long backlogBefore = before.backlog(cursor);
+      boolean losesTimers = cursor.timers().firstId() < firstKeptId;
       if (losesTimers) {
-        removeTimers(group, subject, cursor, after.firstId());
+        removeTimers(group, subject, cursor, firstKeptId);
       }
-      long left = after.backlog(cursor);
-      long gone = backlog - left;
-      if (gone == 0 && !losesTimers) {
+      long backlog = after.backlog(cursor);
+      if (backlog == backlogBefore && !losesTimers) {
         continue;
       }
       long fromId = Math.max(before.firstId(), cursor.firstId());
-      edits.counts(group).backlog -= gone;
+      edits.counts(group).backlog += backlog - backlogBefore;
       edits.counts(group).removed +=
-          Math.max(0, cursor.unsettled(fromId, lastId) - reserved.getOrDefault(fromId, 0L));
-      edits.deleteReasons(
-          group,
-          subject,
-          cursor
-              .open(fromId)
-              .takeWhile(open -> open.id() < after.firstId())
-              .filter(open -> open.hasFailed() && cursor.isRemoved(open.id(), after.firstId()))
-              .map(Cursor.Open::id)
-              .toList());
-      long firstDropped = cursor.isRemoved(fromId, after.firstId()) ? fromId : fromId + 1;
-      if (cursor.mayBeResent(firstDropped)) {
-        edits.dropResent(group, subject, firstDropped, after.firstId() - 1);
-      }
-      if (left == 0) {
+          Math.max(0, cursor.unsettled(fromId, lastRemovedId) - reserved.getOrDefault(fromId, 0L));
+      deleteRowsOfRemovedIds(group, subject, cursor, fromId, firstKeptId);
+      if (backlog == 0) {
         edits.unschedule(group, subject);
       } else if (!cursor.isStopped()) {
-        makeDue(group, subject);
+        makeDue(group, subject); // a removed message may have held back its successors
       }
       wake(group, subject);
     }
   }
 
-  private void removeTimers(Group group, Subject subject, Cursor cursor, long firstKeptId) {
-    Timers before = cursor.timers();
-    if (cursor.mayBeResent(before.firstId())) {
-      edits.dropResent(group, subject, before.firstId(), firstKeptId - 1);
+  /**
+   * Deletes the failure reasons and resent dead letters from {@code fromId} to the first kept ID.
+   */
+  private void deleteRowsOfRemovedIds(
+      Group group, Subject subject, Cursor cursor, long fromId, long firstKeptId) {
+    edits.deleteReasons(
+        group,
+        subject,
+        cursor
+            .open(fromId)
+            .takeWhile(open -> open.id() < firstKeptId)
+            .filter(open -> open.hasFailed() && cursor.isRemoved(open.id(), firstKeptId))
+            .map(Cursor.Open::id)
+            .toList());
+    // A dead letter that is being replayed at its own ID outlives the original message.
+    long firstDroppedId = cursor.isRemoved(fromId, firstKeptId) ? fromId : fromId + 1;
+    if (cursor.mayBeResent(firstDroppedId)) {
+      edits.dropResent(group, subject, firstDroppedId, firstKeptId - 1);
     }
-    if (idBudget <= 0) {
+  }
+
+  /** Deletes the timers below the first kept ID, as far as the budgets allow. */
+  private void removeTimers(Group group, Subject subject, Cursor cursor, long firstKeptId) {
+    Timers initial = cursor.timers();
+    if (cursor.mayBeResent(initial.firstId())) {
+      edits.dropResent(group, subject, initial.firstId(), firstKeptId - 1);
+    }
+    if (!mayChangeTimers()) {
       return;
     }
-    if (before.lastId() < firstKeptId) {
-      edits.clearTimers(group, subject, cursor);
+    if (initial.lastId() < firstKeptId) {
+      edits.clearTimers(
+          group, subject, cursor); // one range deletion, which leaves none for the loop
     }
     TimerEdits timers = edits.timers(group, subject);
     for (; timerBudget > 0 && cursor.timers().firstId() < firstKeptId; timerBudget--) {
@@ -229,13 +279,13 @@ final class PendingWork {
         edits.setReason(group, subject, timer.id(), null);
       }
     }
-    edits.counts(group).removed += before.count() - cursor.timers().count();
-    retain(group, subject, cursor);
+    edits.counts(group).removed += initial.count() - cursor.timers().count();
+    putAndCharge(group, subject, cursor);
   }
 
   /**
-   * Returns the number of reserved IDs from each group's first unsettled ID up to {@code lastId}.
-   * It reads each reserved range once, rather than once per group.
+   * Maps each group's first unsettled ID to the number of reserved IDs from there to {@code
+   * lastId}. It reads each reserved range once, rather than once per group.
    */
   private Map<Long, Long> reservedIdsByCursor(Subject subject, SubjectState state, long lastId) {
     if (!hasGaps(state)) {
@@ -243,7 +293,7 @@ final class PendingWork {
     }
     NavigableSet<Long> firstIds = new TreeSet<>();
     for (Group group : edits.groupsOf(subject)) {
-      if (edits.pending(group, subject) != null) {
+      if (isIndexed(group, subject)) {
         firstIds.add(Math.max(state.firstId(), edits.cursor(group, subject).firstId()));
       }
     }
@@ -258,6 +308,7 @@ final class PendingWork {
     return reserved;
   }
 
+  /** Returns whether some of a subject's retained IDs have no message. */
   private static boolean hasGaps(SubjectState state) {
     return state.lastId() - state.firstId() + 1 > state.kept().messages();
   }
@@ -280,22 +331,27 @@ final class PendingWork {
     }
   }
 
-  /** Deletes the group cursors of a deleted subject, which has no unsettled messages. */
+  /** Deletes the group cursors of a deleted subject, which retains no messages. */
   void forgotten(Subject subject) {
     for (Group group : edits.groupsOf(subject)) {
       if (!group.isOrdered()) {
-        Cursor cursor = edits.cursor(group, subject);
-        long leftOver = cursor.timers().count();
-        if (leftOver > 0 && edits.pending(group, subject) != null) {
-          edits.counts(group).backlog -= leftOver;
-          edits.counts(group).removed += leftOver;
-          edits.unschedule(group, subject);
-        }
-        edits.clearTimers(group, subject, cursor);
+        removeLeftoverTimers(group, subject);
       }
-      edits.put(group, subject, Cursor.decode(null));
+      edits.put(group, subject, new Cursor()); // an empty cursor has no row
       wake(group, subject);
     }
+  }
+
+  /** Deletes the timers that an earlier removal has left to the leader. */
+  private void removeLeftoverTimers(Group group, Subject subject) {
+    Cursor cursor = edits.cursor(group, subject);
+    long leftovers = cursor.timers().count();
+    if (leftovers > 0 && isIndexed(group, subject)) {
+      edits.counts(group).backlog -= leftovers;
+      edits.counts(group).removed += leftovers;
+      edits.unschedule(group, subject);
+    }
+    edits.clearTimers(group, subject, cursor);
   }
 
   /**
@@ -306,10 +362,10 @@ final class PendingWork {
   void search(Group group, Map<Subject, SubjectState> changed) {
     GroupEdits.Counts counts = edits.counts(group);
     if (counts.searchedName == null) {
-      return;
+      return; // the scan is complete
     }
     changed.forEach((subject, state) -> found(group, subject, state));
-    for (String prefix : group.prefixes()) {
+    for (String prefix : group.prefixes()) { // sorted and disjoint, so one position serves all
       List<KnownSubject> page = view.subjects(prefix, counts.searchedName, searchBudget);
       for (KnownSubject known : page) {
         found(group, known.subject(), changed.getOrDefault(known.subject(), known.state()));
@@ -324,12 +380,18 @@ final class PendingWork {
   }
 
   private void found(Group group, Subject subject, SubjectState state) {
-    if (state.firstId() <= state.head().messageId()
-        && group.covers(subject)
-        && view.split().range().contains(subject)
-        && edits.pending(group, subject) == null) {
+    boolean retainsMessages = state.firstId() <= state.head().messageId();
+    if (retainsMessages && isServedHere(group, subject) && !isIndexed(group, subject)) {
       enter(group, subject, state, state, state.head().millis());
     }
+  }
+
+  private boolean isServedHere(Group group, Subject subject) {
+    return group.covers(subject) && view.split().range().contains(subject);
+  }
+
+  private boolean isIndexed(Group group, Subject subject) {
+    return edits.pending(group, subject) != null;
   }
 
   private void wake(Group group, Subject subject) {

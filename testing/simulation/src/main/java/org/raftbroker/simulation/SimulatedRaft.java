@@ -31,9 +31,11 @@ import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.apply.GroupInvariants;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.NotServedException;
 import org.raftbroker.storage.Outcome;
@@ -291,8 +293,11 @@ final class SimulatedRaft {
         }
         Applied applied = Applier.apply(own.view(), committed.get(done));
         JournalPosition start = own.reader().journalEnd();
-        own.write(applied.changes());
-        if (done == outcomes.size()) {
+        if (done < outcomes.size()) {
+          own.write(applied.changes());
+        } else {
+          GroupInvariants.checkWrite(
+              own.view(), applied.changes(), () -> own.write(applied.changes()));
           outcomes.add(applied.outcomes());
           checker.committed(shard, range, applied.changes());
           cluster.streams.committed(applied.changes().messages());
@@ -321,7 +326,8 @@ final class SimulatedRaft {
       world.trace(node.id, "splits shard", number, "from", shard);
       Replica child = node.replicas.get(number);
       RocksShardStore copy = cluster.copy(parent, node, number);
-      copy.write(Applier.applyInChild(copy.view(), entry));
+      Changes changes = Applier.applyInChild(copy.view(), entry);
+      GroupInvariants.checkWrite(copy.view(), changes, () -> copy.write(changes));
       child.store = copy;
       node.engine().shards.prepare(number + 1);
       child.start(listener);

@@ -79,7 +79,7 @@ final class Simulation {
       try {
         new Simulation(cluster).run(seed % SEEDS_PER_WRITERS == 0);
         Violation.unless(log.errors.isEmpty(), "a node logs an error", log.errors);
-      } catch (Violation | RuntimeException e) {
+      } catch (AssertionError | RuntimeException e) {
         failure = e;
       }
       return world.result(failure);

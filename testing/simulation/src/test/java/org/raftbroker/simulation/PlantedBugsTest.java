@@ -28,6 +28,9 @@ final class PlantedBugsTest {
   private static final String PUBLISH_RULES =
       "broker-raft/src/main/java/org/raftbroker/raft/apply/PublishRules";
 
+  private static final String STEP_RULES =
+      "broker-raft/src/main/java/org/raftbroker/raft/apply/StepRules";
+
   private static final String CLUSTER = "broker-cluster/src/main/java/org/raftbroker/cluster/";
   private static final String REPLICAS = CLUSTER + "replica/ReplicaController";
 
@@ -131,7 +134,7 @@ final class PlantedBugsTest {
         "two workers hold the same",
         2),
     SETTLED_LEASES_ARE_NOT_STATED(
-        "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
+        "broker-engine/src/main/java/org/raftbroker/engine/queue/PendingSettlements",
         "OUTCOMES.contains(settlement.getAction())",
         "false",
         "a planned election ends a lease",
@@ -181,8 +184,8 @@ final class PlantedBugsTest {
         3),
     TIMERS_ARE_NOT_READ(
         DISPATCH + "UnorderedQueue",
-        "cursor.timers().nextDueMillis();",
-        "Long.MAX_VALUE;",
+        "TimerReads(cursor.timers().nextDueMillis())",
+        "TimerReads(TimerReads.NEVER)",
         "work is not finished",
         3),
     RETENTION_IGNORES_TIMERS(
@@ -209,7 +212,7 @@ final class PlantedBugsTest {
         1),
     LEASES_STAY_AT_THE_PARENT(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
-        "batch.stream().filter(child::owns).forEach(child::hold);",
+        "batches.moveTo(child.batches, child::owns);",
         "",
         "two workers hold the same",
         1),
@@ -249,6 +252,22 @@ final class PlantedBugsTest {
         "completedFuture(0)",
         "a read is short",
         6),
+    A_RELEASED_MESSAGE_IS_FORGOTTEN(
+        DISPATCH + "UnorderedQueue",
+        "id < newId && cursor.unsettled(id) != null",
+        "false",
+        "neither new, taken nor returned",
+        1),
+    A_LEASED_MESSAGE_IS_FREE(
+        DISPATCH + "Leases",
+        "leases.forEach(lease -> queue.take(lease.getId()));",
+        "",
+        "a leased message can be granted again|a message has two leases",
+        1),
+    SETTLED_SUBJECTS_STAY_PENDING(
+        STEP_RULES, "groups.unschedule(group, subject);", "", "pending work without a backlog", 1),
+    A_RESUMED_TIMER_STAYS(
+        STEP_RULES, "timers.remove(cursor, timer);", "", "is open and deferred", 1),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;

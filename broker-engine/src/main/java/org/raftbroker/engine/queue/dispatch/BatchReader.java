@@ -151,26 +151,26 @@ final class BatchReader {
     if (next == null || next.dueMillis() > nowMillis) {
       return List.of();
     }
-    if (queue instanceof UnorderedQueue unordered && next.id() == UnorderedQueue.TIMERS) {
-      cursors.deferrals.advance(unordered, nowMillis);
+    if (!(next instanceof SubjectQueue.Delivery delivery)) {
+      cursors.deferrals.advance((UnorderedQueue) queue, nowMillis);
       return List.of();
     }
-    long startMillis = cursors.group().startMillis();
-    if (!queue.hasStarted() && startMillis > 0) {
+    long id = delivery.id();
+    if (!queue.hasStarted() && cursors.group().hasStartTime()) {
       await(
           queue,
-          next.id(),
-          term.shard.local().firstIdNow(queue.subject, startMillis),
+          id,
+          term.shard.local().firstIdNow(queue.subject, cursors.group().startMillis()),
           startId -> start(queue, startId));
       return List.of();
     }
-    if (queue.isRemoved(next.id())) {
-      skip(queue, next.id(), queue.firstKeptId() - 1);
+    if (queue.isRemoved(id)) {
+      skip(queue, id, queue.firstKeptId() - 1);
       return List.of();
     }
-    StoredMessage first = message(queue, next.id());
+    StoredMessage first = message(queue, id);
     if (first == null) {
-      load(queue, next.id());
+      load(queue, id);
       return List.of();
     }
     return isDeliverable(queue, first, nowMillis)

@@ -114,7 +114,7 @@ final class Cursors {
    * update took effect.
    */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
-    boolean setsStart = !subject.cursor.isStarted() && group.startMillis() > 0;
+    boolean setsStart = subject.cursor.awaitsStart(group);
     long reachBefore = subject.cursor.reach(group);
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or skip moved the cursor past the message

@@ -17,7 +17,7 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
     // The pending-work index already schedules a subject's only message.
     if (!(subject instanceof UnorderedQueue queue)
         || !queue.mayDefer()
-        || (queue.cursor.firstId() == queue.head() && queue.timersDueMillis == Long.MAX_VALUE)) {
+        || (queue.cursor.firstId() == queue.head() && !queue.timerReads.isScheduled())) {
       subject.delay(id, dueMillis);
       return;
     }
@@ -41,7 +41,7 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
           .forEach(open -> defer(queue, open.id(), open.dueMillis()));
     }
     follow(queue);
-    if (queue.resuming > 0 || queue.timersDueMillis > nowMillis) {
+    if (!queue.timerReads.isDue(nowMillis)) {
       return;
     }
     Timers timers = queue.cursor.timers();
@@ -56,7 +56,7 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
         .takeWhile(isWanted)
         .forEach(timer -> resume(queue, timer));
     // If nothing could be resumed, a commit is in progress.
-    queue.timersDueMillis = nowMillis + 1;
+    queue.timerReads.scheduleAt(nowMillis + 1);
   }
 
   /** Resumes a message for which a worker presents a lease, if it has a timer. */
@@ -73,16 +73,16 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
   /** Makes a queue read its timers again, because it may have skipped timers that it never saw. */
   void recheck(SubjectQueue subject) {
     if (subject instanceof UnorderedQueue queue && queue.mayDefer()) {
-      queue.timersDueMillis = 0;
+      queue.timerReads.scheduleNow();
     }
   }
 
   private void defer(UnorderedQueue queue, long id, long dueMillis) {
-    queue.timersDueMillis = Math.min(queue.timersDueMillis, dueMillis);
+    queue.timerReads.scheduleNoLaterThan(dueMillis);
     cursors.advance(
         queue,
         Step.defer(queue.subject, id, dueMillis),
-        applied -> queue.timersDueMillis = Math.min(queue.timersDueMillis, dueMillis));
+        applied -> queue.timerReads.scheduleNoLaterThan(dueMillis));
   }
 
   private void resume(UnorderedQueue queue, Cursor.Open timer) {
@@ -92,15 +92,11 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
       return;
     }
     queue.resume(timer);
-    queue.resuming++;
+    queue.timerReads.onResumeProposed();
     cursors.advance(
         queue,
         Step.resume(queue.subject, timer.id(), timer.failures() + 1),
-        applied -> {
-          if (--queue.resuming == 0) {
-            queue.timersDueMillis = 0;
-          }
-        });
+        applied -> queue.timerReads.onResumeEnded());
   }
 
   private void follow(UnorderedQueue queue) {

@@ -210,6 +210,7 @@ final class GroupQueue {
       wake.run();
     }
     scheduler.trim();
+    assert leases.checkInvariants() && scheduler.checkInvariants();
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);

@@ -6,9 +6,11 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -97,6 +99,35 @@ final class Leases {
     return batches.values().stream()
         .filter(batch -> !batch.leases.isEmpty())
         .sorted(Comparator.comparingLong(batch -> batch.sinceNanos - term.beganNanos));
+  }
+
+  /**
+   * Asserts the invariants that hold between dispatcher tasks.
+   *
+   * @return true, so that the call can be an {@code assert} statement
+   */
+  boolean checkInvariants() {
+    Set<Map.Entry<String, Long>> messages = new HashSet<>();
+    Set<String> subjects = new HashSet<>();
+    int durable = 0;
+    for (HeldBatch batch : batches.values()) {
+      Lease previous = null;
+      for (Lease lease : batch.leases) {
+        assert messages.add(Map.entry(lease.getSubject(), lease.getId()))
+            : "a message has two leases";
+        assert previous == null || lease.getId() == previous.getId() + 1 : "a batch has a gap";
+        // A late acknowledgement can settle a message that another worker holds.
+        assert batch.queue().isTaken(lease.getId())
+                || batch.queue().cursor.unsettled(lease.getId()) == null
+            : "a leased message can be granted again";
+        previous = lease;
+      }
+      assert previous == null || subjects.add(previous.getSubject()) || !cursors.group().isOrdered()
+          : "an ordered subject has two batches";
+      durable += batch.kind.isDurable() ? batch.leases.size() : 0;
+    }
+    assert inFlight == messages.size() && durableInFlight == durable : "a lease is miscounted";
+    return true;
   }
 
   /** Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes. */
@@ -286,8 +317,7 @@ final class Leases {
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
     // Reject a lease if a seek has moved the group's start past its message. Otherwise the cursor
     // would be initialized at that message.
-    boolean isBeforeStart = !queue.cursor.isStarted() && cursors.group().startMillis() > 0;
-    if (isHeld || isBeforeStart || queue.cursor.isStopped()) {
+    if (isHeld || queue.cursor.awaitsStart(cursors.group()) || queue.cursor.isStopped()) {
       return List.of();
     }
     List<Lease> leases = new ArrayList<>();
@@ -317,7 +347,7 @@ final class Leases {
   private boolean isLast(Lease lease, Cursor.Open open) {
     return LeaseKind.of(lease.getToken()).isDurable()
         ? open.token() == lease.getToken()
-        : open.token() == 0 || open.dueMillis() <= term.millis();
+        : !open.hasDurableLease() || open.dueMillis() <= term.millis();
   }
 
   /**

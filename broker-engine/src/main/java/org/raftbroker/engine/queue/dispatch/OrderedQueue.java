@@ -10,7 +10,7 @@ import org.raftbroker.message.Subject;
  * successor.
  */
 final class OrderedQueue extends SubjectQueue {
-  private Next delayed = new Next(0, 0);
+  private @Nullable Delivery delayed;
 
   OrderedQueue(Subject subject, Cursor cursor) {
     super(subject, cursor);
@@ -22,12 +22,13 @@ final class OrderedQueue extends SubjectQueue {
     if (hasTakenIds() || cursor.isStopped() || id > head()) {
       return null;
     }
-    boolean isDelayed = delayed.id() == id && !isRemoved(id);
-    return new Next(id, Math.max(dueMillis(id), isDelayed ? delayed.dueMillis() : 0));
+    return delayed != null && delayed.id() == id && !isRemoved(id)
+        ? new Delivery(id, Math.max(dueMillis(id), delayed.dueMillis()))
+        : new Delivery(id, dueMillis(id));
   }
 
   @Override
   void delay(long id, long dueMillis) {
-    delayed = new Next(id, dueMillis);
+    delayed = new Delivery(id, dueMillis);
   }
 }

@@ -20,11 +20,23 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Heap usage of a queue and its scheduler entries, with a typical subject name. */
   private static final int HEAP_BYTES = 640;
 
-  /**
-   * An ID and the earliest time at which it may be leased, in milliseconds since the Unix epoch; 0
-   * for immediately.
-   */
-  record Next(long id, long dueMillis) {}
+  /** The due time of work that does not have to wait. */
+  static final long IMMEDIATELY = 0;
+
+  /** The first kept ID until {@link #learn} has been called. IDs start at 1. */
+  static final long NOT_LEARNED = 0;
+
+  /** What a queue needs the dispatcher to do next. */
+  sealed interface Next {
+    /** Returns the earliest time to do it, in milliseconds since the Unix epoch. */
+    long dueMillis();
+  }
+
+  /** Lease a batch that starts at this ID. */
+  record Delivery(long id, long dueMillis) implements Next {}
+
+  /** Let {@link Deferrals} move messages between the cursor and its timers. */
+  record TimerWork(long dueMillis) implements Next {}
 
   final Subject subject;
   final Cursor cursor;
@@ -41,7 +53,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   // IDs that a worker holds, or whose settlement is not committed yet.
   private final Set<Long> taken = new HashSet<>(2);
   private long lastMessageId;
-  private long firstKeptId;
+  private long firstKeptId = NOT_LEARNED;
   // A lower bound on the due times of the unread messages.
   private long sinceMillis;
   private int pins;
@@ -79,14 +91,12 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
         : new UnorderedQueue(group, subject, cursor, nowMillis, mayDefer);
   }
 
-  /**
-   * Returns the first ID of the next batch, or null if no batch can start until the state changes.
-   */
+  /** Returns the next work, or null if there is none until the state changes. */
   abstract @Nullable Next next(long nowMillis);
 
   /** Returns the best estimate of when the message returned by {@link #next} became due. */
   long dueSince(Next next) {
-    return Math.max(next.dueMillis, sinceMillis);
+    return Math.max(next.dueMillis(), sinceMillis);
   }
 
   /**
@@ -171,13 +181,23 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Returns the earliest time at which the log allows another attempt for an unsettled ID. */
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
-    return open == null || isRemoved(id) ? 0 : open.dueMillis();
+    return open == null || isRemoved(id) ? IMMEDIATELY : open.dueMillis();
   }
 
   /** Returns whether the log's last record for an ID is the lease of a {@code Pull} call. */
   boolean wasPulled(long id) {
     Cursor.Open open = cursor.unsettled(id);
     return open != null && LeaseKind.of(open.token()) == LeaseKind.PULLED;
+  }
+
+  /**
+   * Asserts the invariants that hold between dispatcher tasks.
+   *
+   * @return true, so that the call can be an {@code assert} statement
+   */
+  boolean checkInvariants(Group group) {
+    assert pins > 0 || uncommittedReach == 0 : "a committed update still extends the reach";
+    return cursor.checkInvariants(group);
   }
 
   int heapBytes() {

@@ -433,6 +433,11 @@ final class SubjectScheduler {
     }
   }
 
+  /** Implements {@link SubjectQueue#checkInvariants} for all queues in memory. */
+  boolean checkInvariants() {
+    return queues.values().stream().allMatch(queue -> queue.checkInvariants(group));
+  }
+
   /** Returns whether the group has no memory for more leases. */
   boolean isFull() {
     return busy.isFull();

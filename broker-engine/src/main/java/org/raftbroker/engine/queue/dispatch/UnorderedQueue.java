@@ -4,7 +4,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
@@ -13,15 +16,23 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
 /**
- * A subject queue with multiple batches in flight. Due redeliveries take priority over new
- * messages.
+ * A subject queue with multiple batches in flight. Each unsettled ID is in one of four states:
+ *
+ * <ul>
+ *   <li><em>New:</em> it is at or above {@link #newId}, and has not been considered for delivery.
+ *   <li><em>Taken:</em> it is leased, or its settlement is not committed yet.
+ *   <li><em>Returned:</em> it is in {@link #returned}, and waits for its delivery time or its next
+ *       attempt.
+ *   <li><em>Deferred:</em> it has a timer in the store, and uses no memory; see {@link Deferrals}.
+ * </ul>
+ *
+ * <p>The cursor has {@link Cursor#MAX_OPEN} slots for the taken and returned IDs that later IDs
+ * have overtaken. A new ID can be granted only within the cursor's <em>reach</em>, where settling
+ * it cannot exceed the slots. If waiting messages fill the slots, they are deferred.
  */
 final class UnorderedQueue extends SubjectQueue {
-  /** The ID that {@link #next} returns when {@link Deferrals} has work to do. */
-  static final long TIMERS = 0;
-
   /** Heap usage of an entry of {@link #returned}. */
-  private static final int NEXT_BYTES = 40;
+  private static final int DELIVERY_BYTES = 40;
 
   /**
    * The size threshold for a large cursor, measured as the heap usage of its unsettled IDs. Reading
@@ -29,62 +40,89 @@ final class UnorderedQueue extends SubjectQueue {
    */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
-  private final Group group;
+  final TimerReads timerReads;
 
+  private final Group group;
   private final long loadedMillis;
   private final BooleanSupplier mayDefer;
-  // Unsettled IDs below newId that are not in any batch. Entries that a batch or a claim has made
-  // obsolete are removed when they reach the front.
-  private final Queue<Next> returned =
-      new PriorityQueue<>(1, Comparator.comparingLong(Next::dueMillis).thenComparingLong(Next::id));
 
-  // The lowest ID that has not been considered for delivery yet.
+  // May also contain obsolete entries, which are removed when they reach the front.
+  private final Queue<Delivery> returned =
+      new PriorityQueue<>(
+          1, Comparator.comparingLong(Delivery::dueMillis).thenComparingLong(Delivery::id));
+
   private long newId;
 
-  /** When to read the timers next. */
-  long timersDueMillis;
-
-  /** The number of uncommitted {@code RESUME} steps, whose timers are still in the store. */
-  int resuming;
-
+  /**
+   * @param mayDefer whether the shard's feature level has timers
+   */
   UnorderedQueue(
       Group group, Subject subject, Cursor cursor, long nowMillis, BooleanSupplier mayDefer) {
     super(subject, cursor);
     this.group = group;
     this.loadedMillis = nowMillis;
     this.mayDefer = mayDefer;
-    this.timersDueMillis = cursor.timers().nextDueMillis();
+    this.timerReads = new TimerReads(cursor.timers().nextDueMillis());
   }
 
+  /** Prefers due redeliveries, then due timers, and then new messages. */
   @Override
   @Nullable Next next(long nowMillis) {
-    passKnownIds();
-    Next first = returned.peek();
-    while (first != null && (!isFree(first.id()) || first.dueMillis() < dueMillis(first.id()))) {
-      returned.remove();
-      first = returned.peek();
+    advanceNewId();
+    Delivery redelivery = firstReturned();
+    if (redelivery != null && redelivery.dueMillis() <= nowMillis) {
+      return redelivery;
     }
-    if (first != null && first.dueMillis() <= nowMillis) {
-      return first;
-    }
-    long timerMillis = resuming > 0 ? Long.MAX_VALUE : timersDueMillis;
-    if (timerMillis <= nowMillis && canMakeRoom(nowMillis)) {
-      return new Next(TIMERS, timerMillis);
+    if (timerReads.isDue(nowMillis) && (committedFreeSlots() > 0 || canFreeSlots(nowMillis))) {
+      return new TimerWork(timerReads.dueMillis());
     }
     if (mayGrant(newId)) {
-      return new Next(newId, 0);
+      return new Delivery(newId, IMMEDIATELY);
     }
-    if (newId <= head() && deferrable(nowMillis).findAny().isPresent()) {
-      return new Next(TIMERS, 0);
+    boolean hasNewMessage = newId <= head();
+    if (hasNewMessage && canFreeSlots(nowMillis)) {
+      return new TimerWork(IMMEDIATELY); // defers messages, which brings the new one within reach
     }
-    boolean isTimerFirst =
-        timerMillis > nowMillis
-            && timerMillis < (first == null ? Long.MAX_VALUE : first.dueMillis());
-    return isTimerFirst ? new Next(TIMERS, timerMillis) : first;
+    return firstInFuture(redelivery, nowMillis);
   }
 
-  private boolean canMakeRoom(long nowMillis) {
-    return committedFreeSlots() > 0 || deferrable(nowMillis).findAny().isPresent();
+  /** Ignores timers that are already due, because they wait for a slot rather than for a time. */
+  private @Nullable Next firstInFuture(@Nullable Delivery redelivery, long nowMillis) {
+    long redeliveryMillis = redelivery == null ? TimerReads.NEVER : redelivery.dueMillis();
+    return !timerReads.isDue(nowMillis) && timerReads.dueMillis() < redeliveryMillis
+        ? new TimerWork(timerReads.dueMillis())
+        : redelivery;
+  }
+
+  /** Moves {@link #newId} past the IDs that the cursor or a batch already knows. */
+  private void advanceNewId() {
+    if (newId <= cursor.passedId()) {
+      cursor.open(newId).forEach(open -> addReturned(open.id()));
+      newId = cursor.passedId() + 1;
+    }
+    while (isTaken(newId)) {
+      newId++;
+    }
+  }
+
+  private void addReturned(long id) {
+    returned.add(new Delivery(id, dueMillis(id)));
+  }
+
+  private @Nullable Delivery firstReturned() {
+    while (!returned.isEmpty() && isObsolete(returned.element())) {
+      returned.remove();
+    }
+    return returned.peek();
+  }
+
+  /** Returns whether an entry's message has since been taken, settled, deferred or delayed. */
+  private boolean isObsolete(Delivery entry) {
+    return !isFree(entry.id()) || entry.dueMillis() < dueMillis(entry.id());
+  }
+
+  private boolean canFreeSlots(long nowMillis) {
+    return deferrable(nowMillis).findAny().isPresent();
   }
 
   /** Returns how many IDs can be resumed without pushing a leased ID out of the cursor's reach. */
@@ -111,22 +149,30 @@ final class UnorderedQueue extends SubjectQueue {
         ? Stream.empty()
         : cursor
             .open(firstKeptId())
-            .filter(
-                open -> open.dueMillis() > nowMillis && open.token() == 0 && !isTaken(open.id()));
+            .filter(open -> open.dueMillis() > nowMillis && !isLeased(open));
   }
 
-  /** Adopts the timers of the stored cursor. Leased messages stay open. */
+  private boolean isLeased(Cursor.Open open) {
+    return open.hasDurableLease() || isTaken(open.id());
+  }
+
+  /**
+   * Adopts the timers of the stored cursor. A new message may have been leased before the state
+   * machine deferred it; such a message stays open.
+   */
   void follow(Cursor stored) {
     List<Long> leased = takenIds().stream().filter(id -> id > cursor.passedId()).toList();
     cursor.follow(stored);
     leased.forEach(id -> cursor.resume(Cursor.Open.untried(id)));
-    timersDueMillis = isRemoved(stored.timers().firstId()) ? 0 : stored.timers().nextDueMillis();
+    // The timer of a removed message is resumed at once, so that its ID can be skipped.
+    timerReads.scheduleAt(
+        isRemoved(stored.timers().firstId()) ? IMMEDIATELY : stored.timers().nextDueMillis());
   }
 
-  /** Reopens the ID of a timer. */
+  /** Changes a message from deferred to returned. */
   void resume(Cursor.Open timer) {
     cursor.resume(timer);
-    returned.add(new Next(timer.id(), dueMillis(timer.id())));
+    addReturned(timer.id());
   }
 
   @Override
@@ -139,19 +185,9 @@ final class UnorderedQueue extends SubjectQueue {
     return uncommittedReach > 0 && isFree(newId) && !mayGrant(newId);
   }
 
-  private void passKnownIds() {
-    if (newId <= cursor.passedId()) {
-      cursor.open(newId).forEach(open -> returned.add(new Next(open.id(), dueMillis(open.id()))));
-      newId = cursor.passedId() + 1;
-    }
-    while (isTaken(newId)) {
-      newId++;
-    }
-  }
-
   @Override
   int heapBytes() {
-    return super.heapBytes() + NEXT_BYTES * returned.size();
+    return super.heapBytes() + DELIVERY_BYTES * returned.size();
   }
 
   /**
@@ -161,27 +197,38 @@ final class UnorderedQueue extends SubjectQueue {
    */
   @Override
   long dueSince(Next next) {
-    boolean goesFirst =
-        cursor.openBytes() >= LARGE_CURSOR_BYTES
-            && next.dueMillis() > 0
-            && next.dueMillis() <= loadedMillis;
-    return goesFirst ? 0 : super.dueSince(next);
+    boolean wasDueWhenLoaded = next.dueMillis() != IMMEDIATELY && next.dueMillis() <= loadedMillis;
+    return wasDueWhenLoaded && cursor.openBytes() >= LARGE_CURSOR_BYTES
+        ? IMMEDIATELY
+        : super.dueSince(next);
   }
 
   @Override
   void learn(SubjectState state, long nowMillis) {
-    boolean hasLostMessages = state.firstId() > Math.max(firstKeptId(), cursor.firstId());
-    if (state.firstId() > Math.max(1, firstKeptId())
-        && timersDueMillis != Long.MAX_VALUE
-        && (firstKeptId() > 0 || state.firstId() > cursor.timers().firstId())) {
-      timersDueMillis = 0; // the removal may have left timers behind
+    boolean losesUnsettledIds = state.firstId() > Math.max(firstKeptId(), cursor.firstId());
+    if (mayHaveTimersBelow(state.firstId())) {
+      timerReads.scheduleNow(); // a large removal leaves its timers to the leader
     }
     super.learn(state, nowMillis);
-    if (hasLostMessages) {
-      List<Next> removed = returned.stream().filter(next -> isRemoved(next.id())).toList();
-      returned.removeIf(next -> isRemoved(next.id()));
-      removed.forEach(next -> returned.add(new Next(next.id(), 0)));
+    if (losesUnsettledIds) {
+      makeRemovedIdsDue();
     }
+  }
+
+  private boolean mayHaveTimersBelow(long firstId) {
+    if (!timerReads.isScheduled()) {
+      return false;
+    }
+    // The cursor's summary of its timers is current only when the queue has just been loaded.
+    boolean isJustLoaded = firstKeptId() == NOT_LEARNED;
+    return firstId > (isJustLoaded ? cursor.timers().firstId() : firstKeptId());
+  }
+
+  /** Lets the dispatcher skip removed IDs now, rather than after their delays. */
+  private void makeRemovedIdsDue() {
+    List<Delivery> removed = returned.stream().filter(entry -> isRemoved(entry.id())).toList();
+    returned.removeIf(entry -> isRemoved(entry.id()));
+    removed.forEach(entry -> returned.add(new Delivery(entry.id(), IMMEDIATELY)));
   }
 
   /**
@@ -206,8 +253,8 @@ final class UnorderedQueue extends SubjectQueue {
 
   @Override
   void delay(long id, long dueMillis) {
-    returned.removeIf(next -> next.id() == id);
-    returned.add(new Next(id, dueMillis));
+    returned.removeIf(entry -> entry.id() == id);
+    returned.add(new Delivery(id, dueMillis));
     newId = Math.max(newId, id + 1);
   }
 
@@ -215,7 +262,22 @@ final class UnorderedQueue extends SubjectQueue {
   void requeue(long id) {
     super.requeue(id);
     if (id < newId && cursor.unsettled(id) != null) {
-      returned.add(new Next(id, dueMillis(id)));
+      addReturned(id);
     }
+  }
+
+  @Override
+  boolean checkInvariants(Group group) {
+    Set<Long> returnedIds =
+        returned.stream()
+            .filter(entry -> !isObsolete(entry))
+            .map(Delivery::id)
+            .collect(Collectors.toSet());
+    assert LongStream.concat(
+                cursor.open(1).mapToLong(Cursor.Open::id),
+                LongStream.range(cursor.passedId() + 1, newId))
+            .allMatch(id -> id >= newId || isTaken(id) || returnedIds.contains(id))
+        : "an unsettled message of " + subject + " is neither new, taken nor returned";
+    return super.checkInvariants(group);
   }
 }
