@@ -3,6 +3,7 @@ package org.raftbroker.raft;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -35,6 +36,7 @@ final class LeaderSearch {
   private static final long ASK_ALL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final int shard;
+  private final String selfId;
   private final ReplicatedLog own;
   private final BooleanSupplier serves;
   private final ReplicatedShard.Context shared;
@@ -50,9 +52,11 @@ final class LeaderSearch {
   private final Set<String> denied = new HashSet<>();
   private int turn;
 
-  // The time since which all replicas have denied being the leader, or 0 if some replica has not.
-  private long leaderlessSinceNanos;
+  // The time since which all replicas have denied being the leader; empty if some replica has not.
+  private OptionalLong leaderlessSinceNanos = OptionalLong.empty();
   private long lastAskedAllNanos;
+
+  // The local replica's view of the leader, as of the last probe.
   private @Nullable String adopted;
 
   /**
@@ -65,6 +69,7 @@ final class LeaderSearch {
       ReplicatedShard.Context shared,
       LongSupplier nanoClock) {
     this.shard = shard;
+    this.selfId = shared.selfId();
     this.own = own;
     this.serves = serves;
     this.shared = shared;
@@ -131,7 +136,7 @@ final class LeaderSearch {
   }
 
   private List<String> others() {
-    return shared.directory().others(shard, shared.selfId());
+    return shared.directory().others(shard, selfId);
   }
 
   /** Forwards as {@link Peers#forward} does, and learns the leader from the response. */
@@ -151,7 +156,7 @@ final class LeaderSearch {
     if (usesLocalReplicaOnly() && adopt(member)) {
       contact.reset(); // do not blame a new leader for the old leader's timeouts
     }
-    if (member == null || member.equals(shared.selfId())) {
+    if (member == null || member.equals(selfId)) {
       contact.reset();
       contact.endProbe(null);
       return;
@@ -188,38 +193,43 @@ final class LeaderSearch {
   private synchronized boolean adopt(@Nullable String ownLeader) {
     boolean isNew = !Objects.equals(ownLeader, adopted);
     adopted = ownLeader;
-    leader = shared.selfId().equals(ownLeader) ? null : ownLeader;
-    denied.clear();
-    leaderlessSinceNanos = 0;
+    restartAt(selfId.equals(ownLeader) ? null : ownLeader);
     return isNew;
   }
 
-  private synchronized void learn(String memberId, @Nullable Throwable failure) {
+  private synchronized void restartAt(@Nullable String memberId) {
+    leader = memberId;
+    denied.clear();
+    leaderlessSinceNanos = OptionalLong.empty();
+  }
+
+  private void learn(String memberId, @Nullable Throwable failure) {
     if (failure == null || Peers.isPublishError(failure)) {
       contact.reset();
-      leader = memberId;
-      denied.clear();
-      leaderlessSinceNanos = 0;
+      restartAt(memberId);
+      return;
+    }
+    String hint =
+        Failures.unwrap(failure) instanceof NotLeaderException elsewhere
+            ? elsewhere.leaderId()
+            : null;
+    onDenied(memberId, hint, others(), nanoClock.getAsLong());
+  }
+
+  private synchronized void onDenied(
+      String memberId, @Nullable String hint, List<String> others, long nowNanos) {
+    denied.add(memberId);
+    if (hint != null && !hint.equals(selfId) && !denied.contains(hint)) {
+      leader = hint;
+      leaderlessSinceNanos = OptionalLong.empty();
       return;
     }
     if (memberId.equals(leader)) {
       leader = null;
     }
-    Throwable cause = Failures.unwrap(failure);
-    if (cause instanceof NotLeaderException elsewhere
-        && !elsewhere.leaderId().equals(memberId)
-        && !elsewhere.leaderId().equals(shared.selfId())
-        && !denied.contains(elsewhere.leaderId())) {
-      leader = elsewhere.leaderId();
-      denied.add(memberId);
-      leaderlessSinceNanos = 0;
-      return;
-    }
     turn++;
-    denied.add(memberId);
-    if (leaderlessSinceNanos == 0 && denied.containsAll(others())) {
-      // Set the lowest bit, because 0 means that the shard is not leaderless.
-      leaderlessSinceNanos = nanoClock.getAsLong() | 1;
+    if (leaderlessSinceNanos.isEmpty() && denied.containsAll(others)) {
+      leaderlessSinceNanos = OptionalLong.of(nowNanos);
     }
   }
 
@@ -228,24 +238,24 @@ final class LeaderSearch {
     if (usesLocalReplicaOnly()) {
       return own.leaderlessMillis();
     }
-    long since;
+    OptionalLong since;
     synchronized (this) {
       since = leaderlessSinceNanos;
     }
-    if (since == 0) {
+    if (since.isEmpty()) {
       return 0;
     }
     askAll();
-    return TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - since);
+    return TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - since.getAsLong());
   }
 
   private void askAll() {
+    long nowNanos = nanoClock.getAsLong();
     synchronized (this) {
-      long now = nanoClock.getAsLong();
-      if (now - lastAskedAllNanos < ASK_ALL_NANOS) {
+      if (nowNanos - lastAskedAllNanos < ASK_ALL_NANOS) {
         return;
       }
-      lastAskedAllNanos = now;
+      lastAskedAllNanos = nowNanos;
     }
     for (String other : others()) {
       var unused = forward(other, List.of());
