@@ -1,11 +1,13 @@
 package org.raftbroker.engine.subscription;
 
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 
 /**
@@ -14,19 +16,38 @@ import org.raftbroker.message.BrokerException;
  * most one hand-off. Thread-safe, unless stated otherwise.
  */
 final class LoopSubscriptions {
+  final Executor loop;
 
-  private final Executor loop;
-  private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private final Runnable drainAll = this::drainAll;
   private final AtomicBoolean drainScheduled = new AtomicBoolean();
+
+  // Guarded by "this". The order must not depend on identity hash codes, or a simulation could not
+  // be replayed. The copy is null after a change.
+  private final Set<Subscription> subscriptions = new LinkedHashSet<>();
+  private @Nullable List<Subscription> copy;
 
   LoopSubscriptions(Executor loop) {
     this.loop = loop;
   }
 
-  /** Returns the mutable set of subscriptions, not a copy. */
-  Set<Subscription> all() {
-    return subscriptions;
+  synchronized void add(Subscription subscription) {
+    subscriptions.add(subscription);
+    copy = null;
+  }
+
+  /** Removes a subscription, and returns whether none is left. */
+  synchronized boolean remove(Subscription subscription) {
+    subscriptions.remove(subscription);
+    copy = null;
+    return subscriptions.isEmpty();
+  }
+
+  /** Returns the current subscriptions, oldest first. */
+  synchronized List<Subscription> all() {
+    if (copy == null) {
+      copy = List.copyOf(subscriptions);
+    }
+    return copy;
   }
 
   void wake() {
@@ -39,7 +60,7 @@ final class LoopSubscriptions {
     // Clear the flag before draining, so that a message that arrives during the drain schedules
     // another task.
     drainScheduled.set(false);
-    for (Subscription subscription : subscriptions) {
+    for (Subscription subscription : all()) {
       subscription.drain();
     }
   }
@@ -58,7 +79,7 @@ final class LoopSubscriptions {
   }
 
   private void progress(boolean nodes) {
-    for (Subscription subscription : subscriptions) {
+    for (Subscription subscription : all()) {
       if (subscription.isPeerSubscription() == nodes) {
         subscription.progress();
       }
@@ -68,7 +89,7 @@ final class LoopSubscriptions {
   void end(BrokerException reason, Predicate<Subscription> which) {
     onLoop(
         () -> {
-          for (Subscription subscription : subscriptions) {
+          for (Subscription subscription : all()) {
             if (which.test(subscription)) {
               subscription.end(reason);
             }
@@ -82,7 +103,7 @@ final class LoopSubscriptions {
     } catch (RejectedExecutionException e) {
       // The event loop has shut down along with its connections, so there is no client left to
       // notify.
-      subscriptions.forEach(Subscription::cancel);
+      all().forEach(Subscription::cancel);
     }
   }
 }

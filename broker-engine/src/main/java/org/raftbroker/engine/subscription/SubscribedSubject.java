@@ -2,10 +2,9 @@ package org.raftbroker.engine.subscription;
 
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -38,7 +37,8 @@ final class SubscribedSubject implements Feeds.Receiver {
   private final SubscribedSubjects all;
   private final Feeds feeds;
   private final AtomicLong head = new AtomicLong();
-  private final Map<Executor, LoopSubscriptions> loops = new ConcurrentHashMap<>();
+  // One element per event loop. Changed only under its own lock.
+  private final List<LoopSubscriptions> loops = new CopyOnWriteArrayList<>();
 
   // The number of subscriptions, including those that are not established yet. Confined to
   // SubscribedSubjects, one thread at a time.
@@ -77,7 +77,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   }
 
   Collection<LoopSubscriptions> loops() {
-    return loops.values();
+    return loops;
   }
 
   boolean wantsProgress() {
@@ -90,7 +90,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   }
 
   Stream<Subscription> subscriptions() {
-    return loops.values().stream().flatMap(loop -> loop.all().stream());
+    return loops.stream().flatMap(loop -> loop.all().stream());
   }
 
   /**
@@ -116,7 +116,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   }
 
   private void wakeAll() {
-    loops.values().forEach(LoopSubscriptions::wake);
+    loops.forEach(LoopSubscriptions::wake);
   }
 
   /**
@@ -296,23 +296,28 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   /** Adds a subscription whose transport uses {@code executor}. */
   void add(Subscription subscription, Executor executor) {
-    loops.compute(
-        executor,
-        (key, there) -> {
-          LoopSubscriptions loop = there == null ? new LoopSubscriptions(key) : there;
-          loop.all().add(subscription);
-          return loop;
-        });
+    synchronized (loops) {
+      LoopSubscriptions loop = loopOf(executor);
+      if (loop == null) {
+        loop = new LoopSubscriptions(executor);
+        loops.add(loop);
+      }
+      loop.add(subscription);
+    }
+  }
+
+  private @Nullable LoopSubscriptions loopOf(Executor executor) {
+    return loops.stream().filter(one -> one.loop.equals(executor)).findAny().orElse(null);
   }
 
   /** Reverts {@link #add} and the preceding {@link SubscribedSubjects#join}. */
   void remove(Subscription subscription, Executor executor) {
-    loops.computeIfPresent(
-        executor,
-        (key, loop) -> {
-          loop.all().remove(subscription);
-          return loop.all().isEmpty() ? null : loop;
-        });
+    synchronized (loops) {
+      LoopSubscriptions loop = loopOf(executor);
+      if (loop != null && loop.remove(subscription)) {
+        loops.remove(loop);
+      }
+    }
     all.leave(this);
   }
 
@@ -326,7 +331,7 @@ final class SubscribedSubject implements Feeds.Receiver {
   }
 
   private void end(BrokerException reason, Predicate<Subscription> which) {
-    loops.values().forEach(loop -> loop.end(reason, which));
+    loops.forEach(loop -> loop.end(reason, which));
   }
 
   /** Returns the error for a client whose subscription cannot continue, and logs the cause. */

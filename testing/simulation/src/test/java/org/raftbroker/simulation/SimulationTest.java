@@ -10,9 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/**
- * Runs seeded simulations. Replay a failed seed with {@code ./test --simulate [--control] SEED}.
- */
+/** Runs seeded simulations. Replay a failed seed with {@code ./dev simulate [--control] SEED}. */
 final class SimulationTest {
   @Test
   void dataPlaneKeepsItsGuaranteesOnEveryPath() {
@@ -37,7 +35,7 @@ final class SimulationTest {
    */
   private static Set<Enum<?>> simulate(Plane plane, int seeds) {
     List<Simulation.Result> results = Simulate.run(plane, 1, seeds).toList();
-    int repeated = Math.max(1, seeds / 8);
+    int repeated = Math.max(2, seeds / 8); // even seeds have event-sourced writers
 
     assertThat(Simulate.failures(results.stream())).isEmpty();
     assertThat(results).extracting(Simulation.Result::digest).doesNotHaveDuplicates();
