@@ -31,7 +31,8 @@ public interface Archive extends AutoCloseable {
    * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has
    * expired at {@code nowMillis} is not written at all.
    *
-   * @param startIds for each subject, an ID below which no message is ever read or removed again
+   * @param startIds for each subject, an ID below which no message is ever read or removed again.
+   *     Called only on the calling thread
    * @return a receipt for {@link #durability}: until that method returns {@link
    *     Durability#DURABLE}, the archive can lose the messages
    */

@@ -7,6 +7,9 @@ public interface MetadataView {
   /** Returns the feature level, which decides the rules for the next entry. */
   int level();
 
+  /** Returns the highest subject number assigned so far, or 0 if there has been no subject. */
+  long lastSubjectNumber();
+
   /**
    * Returns the log time: the highest leader timestamp of all applied entries, or 0 if there are
    * none. It is an upper bound on all publish times.

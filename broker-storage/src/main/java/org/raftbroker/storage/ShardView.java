@@ -19,9 +19,6 @@ public interface ShardView extends MetadataView, GroupView {
   /** See {@link TierReader#evictedRanges}. */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
-  /** Returns the highest subject number assigned so far. */
-  long lastSubjectNumber();
-
   /** Returns the subject's state, or null if nothing was ever published or reserved on it. */
   @Nullable SubjectState subject(Subject subject);
 

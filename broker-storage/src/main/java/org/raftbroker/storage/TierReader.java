@@ -1,7 +1,9 @@
 package org.raftbroker.storage;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
 /**
@@ -18,6 +20,12 @@ public interface TierReader extends SubjectReader {
    * @param maxBytes stop after the entry that brings the total frame size to this many bytes
    */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
+
+  /**
+   * Reads the messages of short backlog ranges with one lookup, which is cheaper than one per
+   * subject. Omits long ranges, and ranges of which a message may be missing.
+   */
+  Map<BacklogRange, List<StoredMessage>> prefetchBacklog(List<BacklogRange> runs);
 
   /** Returns the log time of a backlog entry; 0 if it is absent or predates feature level 4. */
   long backlogMillis(long logIndex);

@@ -245,7 +245,7 @@ final class Resynchronizer {
     }
     lastRepair =
         ArchiveException.join(
-            archive.rewrite(missing, ShardArchiver.startIds(reader, missing), nowMillis));
+            archive.rewrite(missing, subject -> ShardArchiver.startId(reader, subject), nowMillis));
     firstRepair = Objects.requireNonNullElse(firstRepair, lastRepair);
     copiedBytes += LocalBatch.size(missing);
     return false;

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
@@ -227,8 +226,11 @@ final class ShardArchiver {
     List<BacklogRange> joined =
         BacklogRange.joined(runs.stream().filter(run -> range.contains(run.subject())).toList());
     List<StoredMessage> messages = new ArrayList<>();
+    Map<BacklogRange, List<StoredMessage>> prefetched = reader.prefetchBacklog(joined);
     for (BacklogRange run : joined) {
-      if (run.messages() > 0 && !read(run, messages)) {
+      if (prefetched.containsKey(run)) {
+        messages.addAll(prefetched.get(run));
+      } else if (run.messages() > 0 && !read(run, messages)) {
         return StepResult.MORE;
       }
     }
@@ -239,7 +241,8 @@ final class ShardArchiver {
       resynchronizer.beforeWrite(upToIndex, recoveryPointMillis(upToIndex));
     }
     Receipt receipt =
-        ArchiveException.join(archive.write(kept, startIds(reader, kept), context.nowMillis()));
+        ArchiveException.join(
+            archive.write(kept, subject -> startId(reader, subject), context.nowMillis()));
     if (isTiered()) {
       resynchronizer.onWritten(upToIndex, kept);
     }
@@ -303,21 +306,10 @@ final class ShardArchiver {
     return true;
   }
 
-  /**
-   * Returns a function that maps each subject in the given messages to the lowest ID at which
-   * archive reads and removals can start.
-   */
-  static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
-    Map<Subject, Long> startIds = new HashMap<>();
-    for (StoredMessage message : messages) {
-      startIds.computeIfAbsent(
-          message.subject(),
-          subject -> {
-            SubjectState state = reader.subject(subject);
-            return state == null ? 1 : state.archiveRemovedId() + 1;
-          });
-    }
-    return subject -> startIds.getOrDefault(subject, 1L);
+  /** Returns the lowest ID at which a subject's archive reads and removals can start. */
+  static long startId(ShardReader reader, Subject subject) {
+    SubjectState state = reader.subject(subject);
+    return state == null ? 1 : state.archiveRemovedId() + 1;
   }
 
   private boolean isKept(StoredMessage message) {

@@ -1,10 +1,17 @@
 package org.raftbroker.storage.cassandra;
 
+import com.datastax.oss.driver.api.core.CqlIdentifier;
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
+import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.Statement;
+import com.datastax.oss.driver.api.core.metadata.Node;
+import com.datastax.oss.driver.api.core.metadata.TokenMap;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -79,6 +86,18 @@ final class Requests {
                 found
                     ? connection.refresh().thenApply(done -> true)
                     : CompletableFuture.completedFuture(false));
+  }
+
+  /** Returns the nodes that store a statement's partition; empty if they are unknown. */
+  Set<Node> replicas(Cql statement, Object... values) {
+    Connected connected = connection.connected();
+    BoundStatement bound = connected.bind(statement, values);
+    CqlIdentifier keyspace = bound.getRoutingKeyspace();
+    ByteBuffer key = bound.getRoutingKey();
+    Optional<TokenMap> tokens = connected.session().getMetadata().getTokenMap();
+    return keyspace == null || key == null || tokens.isEmpty()
+        ? Set.of()
+        : tokens.get().getReplicas(keyspace, key);
   }
 
   /**

@@ -4,6 +4,7 @@ import com.datastax.oss.driver.api.core.cql.BatchStatement;
 import com.datastax.oss.driver.api.core.cql.BatchType;
 import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.Statement;
+import com.datastax.oss.driver.api.core.metadata.Node;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -41,15 +42,6 @@ import org.raftbroker.storage.cassandra.Connection.Connected;
  *     write
  */
 record Writes(Requests requests, IndexRows index, long minTimestampMicros, int level) {
-  /**
-   * Maximum number of rows per batch; batches of larger messages reach the byte limit first. On two
-   * cores, batches of 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as batches of 100
-   * or 50.
-   */
-  private static final int BATCH_ROWS = 200;
-
-  private static final int BATCH_BYTES = 64 * 1024;
-
   /** The margin by which index rows and large-frame parts outlive their message. */
   private static final long SLACK_MILLIS = 2_000;
 
@@ -74,7 +66,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
             written ->
                 requests.sendAll(
                     what,
-                    batches(byPartition),
+                    Batches.of(byPartition.values(), this::replicas),
                     (connected, batch) -> insert(connected, batch, nowMillis)));
   }
 
@@ -110,7 +102,9 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
                   .orElseThrow();
           Subject subject = partition.subject();
           long epoch = Buckets.epoch(partition.bucket());
-          long firstBucket = Buckets.bucket(startIds.applyAsLong(subject));
+          // Save most subjects the lookup: no bucket precedes bucket 0.
+          long firstBucket =
+              partition.bucket() == 0 ? 0 : Buckets.bucket(startIds.applyAsLong(subject));
           if (indexesAll || epoch > Buckets.epoch(firstBucket)) {
             expiryByRow.merge(new IndexRows.Key(subject, true, epoch), expiry, Math::max);
           }
@@ -177,32 +171,11 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
         });
   }
 
-  /** Groups the messages into single-partition batches, preserving message order. */
-  private static List<List<StoredMessage>> batches(
-      Map<Partition, List<StoredMessage>> byPartition) {
-    List<List<StoredMessage>> batches = new ArrayList<>();
-    for (List<StoredMessage> messages : byPartition.values()) {
-      int from = 0;
-      long bytes = 0;
-      for (int i = 0; i < messages.size(); i++) {
-        byte[] frame = messages.get(i).frame();
-        int next = frame.length - (isLarge(messages.get(i)) ? MessageFrame.body(frame).limit() : 0);
-        if (i > from && (i - from == BATCH_ROWS || bytes + next > BATCH_BYTES)) {
-          batches.add(messages.subList(from, i));
-          from = i;
-          bytes = 0;
-        }
-        bytes += next;
-      }
-      batches.add(messages.subList(from, messages.size()));
-    }
-    return batches;
+  private Set<Node> replicas(StoredMessage message) {
+    long id = message.id();
+    return requests.replicas(Cql.SELECT_MESSAGE, message.subject().name(), Buckets.bucket(id), id);
   }
 
-  /**
-   * Combines inserts for the same partition into a single Cassandra write. Several partitions would
-   * need a logged batch, which costs a second write.
-   */
   private Statement<?> insert(Connected connected, List<StoredMessage> messages, long nowMillis) {
     List<BoundStatement> inserts = new ArrayList<>(messages.size());
     for (StoredMessage message : messages) {

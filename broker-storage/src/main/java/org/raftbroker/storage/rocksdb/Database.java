@@ -178,6 +178,9 @@ final class Database implements AutoCloseable {
    * failed, so only {@link #get} can prove that a row does not exist.
    */
   List<byte @Nullable []> tryGetAll(ColumnFamilyHandle family, List<byte[]> keys) {
+    if (keys.isEmpty()) {
+      return List.of(); // RocksJava asserts that there is a key
+    }
     return whileOpen(
         "read", () -> db.multiGetAsList(Collections.nCopies(keys.size(), family), keys));
   }
@@ -465,6 +468,13 @@ final class Database implements AutoCloseable {
   int frameFiles() {
     return whileOpen(
         "measure", () -> Integer.parseInt(db.getProperty(frames(), "rocksdb.num-files-at-level2")));
+  }
+
+  /** Returns the size of the current frame files. */
+  long frameBytes() {
+    return hasFrames()
+        ? whileOpen("measure", () -> db.getLongProperty(frames(), "rocksdb.live-sst-files-size"))
+        : 0;
   }
 
   /** Pauses or resumes automatic compaction of the message column family. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.LegacyFormat;
@@ -153,6 +155,54 @@ record MessageLog(Database db) {
     return messages;
   }
 
+  /** Implements {@code TierReader.prefetchBacklog}, with one lookup for rows and one for frames. */
+  Map<BacklogRange, List<StoredMessage>> messages(List<BacklogRange> runs) {
+    List<byte[]> keys = new ArrayList<>();
+    for (BacklogRange run : runs) {
+      for (long id = run.fromId(); id <= run.toId(); id++) {
+        keys.add(Rows.messageKey(run.subjectNumber(), id));
+      }
+    }
+    Iterator<byte @Nullable []> frames = framesOfRows(keys).iterator();
+    Map<BacklogRange, List<StoredMessage>> found = new HashMap<>();
+    for (BacklogRange run : runs) {
+      List<StoredMessage> messages = take(frames, run.subject(), run.ids());
+      if (messages.size() == run.ids()) {
+        found.put(run, messages);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the frame of each message row, or null if either may be missing. */
+  private List<byte @Nullable []> framesOfRows(List<byte[]> keys) {
+    List<byte @Nullable []> values = new ArrayList<>(db.tryGetAll(db.messages, keys));
+    List<byte[]> frameKeys = new ArrayList<>();
+    for (int i = 0; i < keys.size(); i++) {
+      byte[] value = values.get(i);
+      if (value != null && !FramePointer.isInline(value)) {
+        frameKeys.add(frameKey(new Row(keys.get(i), value)));
+      }
+    }
+    Iterator<byte @Nullable []> frames = frames(frameKeys).iterator();
+    values.replaceAll(
+        value -> value == null || FramePointer.isInline(value) ? value : frames.next());
+    return values;
+  }
+
+  /** Consumes {@code count} frames, and returns the messages of those that are not null. */
+  private static List<StoredMessage> take(
+      Iterator<byte @Nullable []> frames, Subject subject, long count) {
+    List<StoredMessage> messages = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      byte[] frame = frames.next();
+      if (frame != null) {
+        messages.add(StoredMessage.ofFrame(subject, frame));
+      }
+    }
+    return messages;
+  }
+
   /**
    * Implements {@code JournalReader.prefetch}. It bypasses the message rows, so it detects removals
    * from the log time and the subjects' states.
@@ -181,13 +231,7 @@ record MessageLog(Database db) {
     var frames = all.iterator();
     Map<JournalPage.Range, List<StoredMessage>> found = new HashMap<>();
     for (JournalPage.Range range : retained) {
-      List<StoredMessage> messages = new ArrayList<>();
-      for (int i = 0; i < range.count(); i++) {
-        byte[] frame = frames.next();
-        if (frame != null) {
-          messages.add(StoredMessage.ofFrame(range.subject(), frame));
-        }
-      }
+      List<StoredMessage> messages = take(frames, range.subject(), range.count());
       messages.removeIf(message -> message.isExpiredAt(applied.timeMillis()));
       if (messages.size() == range.count()) {
         found.put(range, messages);

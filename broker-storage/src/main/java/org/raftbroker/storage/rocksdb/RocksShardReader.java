@@ -149,6 +149,11 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public long lastSubjectNumber() {
+    return read(store -> store.position.lastSubjectNumber());
+  }
+
+  @Override
   public List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit) {
     return read(
         subject,
@@ -466,6 +471,13 @@ abstract class RocksShardReader implements ShardReader {
     // removed so far.
     long first = Math.max(afterIndex, store.reader().archive().archivedIndex()) + 1;
     return store.backlog.list(first, wanted);
+  }
+
+  @Override
+  public Map<BacklogRange, List<StoredMessage>> prefetchBacklog(List<BacklogRange> runs) {
+    List<BacklogRange> wanted =
+        runs.stream().filter(run -> run.messages() > 0 && run.ids() <= MAX_POINT_RANGE).toList();
+    return read(store -> store.log.messages(wanted));
   }
 
   @Override

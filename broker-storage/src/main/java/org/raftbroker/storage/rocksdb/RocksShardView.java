@@ -35,11 +35,6 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
   }
 
   @Override
-  public long lastSubjectNumber() {
-    return store.position.lastSubjectNumber();
-  }
-
-  @Override
   public List<Subject> allSubjects(String afterName, int limit) {
     return store.db.list(
         store.db.rows,

@@ -84,6 +84,20 @@ final class CassandraArchiveTest {
   }
 
   @Test
+  void storesManySmallSubjectsThatShareBatches() {
+    List<StoredMessage> written =
+        IntStream.range(0, 300)
+            .mapToObj(n -> message(new Subject("shared." + n), 1 + 7L * n, 1, NEVER, 3 * n))
+            .toList();
+
+    write(written);
+
+    assertThat(written)
+        .allSatisfy(
+            one -> assertSame(read(one.subject(), 1, one.id(), ALL), List.of(one), one.id()));
+  }
+
+  @Test
   void storesAllFieldsInReadableColumns() {
     Subject subject = new Subject("headers");
     long expires = System.currentTimeMillis() + 3_600_000;

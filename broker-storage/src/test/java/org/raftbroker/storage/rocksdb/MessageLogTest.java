@@ -1,5 +1,6 @@
 package org.raftbroker.storage.rocksdb;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
@@ -23,6 +24,7 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
@@ -73,6 +75,35 @@ final class MessageLogTest {
                 assertThat(store.reader().message(ORDERS, read.id()))
                     .usingRecursiveComparison()
                     .isEqualTo(read));
+  }
+
+  @Test
+  void prefetchesOnlyShortAndCompleteBacklogRanges() {
+    Subject mixed = new Subject("mixed");
+    Subject expiring = new Subject("expiring");
+    EntryWriter first = entry(store, 1);
+    first.append(expiring, body(2000), 2).append(expiring, body(2000));
+    first.append(mixed, body(10)).append(mixed, body(2000)).append(mixed, body(10));
+    for (int i = 0; i < 9; i++) {
+      first.append(ORDERS, body(10));
+    }
+    first.write();
+    entry(store, 2).expire(99).write();
+    List<BacklogRange> runs =
+        List.of(backlogRange(expiring, 2), backlogRange(ORDERS, 9), backlogRange(mixed, 3));
+
+    var found = store.reader().prefetchBacklog(runs);
+
+    assertThat(found).containsOnlyKeys(runs.get(2));
+    assertThat(found.get(runs.get(2)))
+        .hasSize(3)
+        .usingRecursiveComparison()
+        .isEqualTo(store.reader().read(mixed, 1, MIB));
+  }
+
+  private BacklogRange backlogRange(Subject subject, int messages) {
+    long number = requireNonNull(store.reader().subject(subject)).number();
+    return new BacklogRange(1, subject, number, 1, messages, messages, 0);
   }
 
   @Test
