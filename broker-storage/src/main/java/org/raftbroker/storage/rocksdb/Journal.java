@@ -27,8 +27,9 @@ import org.rocksdb.WriteBatch;
  *
  * <p>When the newer part of the journal is full, it joins the older part, which the {@link
  * JournalCleaner} shrinks to the messages that are still in the store. With an archive, or below
- * feature level 5, the older part is dropped instead. Replicas may differ in how much history they
- * retain. Only the apply thread adds rows; any thread may read.
+ * feature level 5, the older part is dropped instead; with an archive, the parts grow with the
+ * message log. Replicas may differ in how much history they retain. Only the apply thread adds
+ * rows; any thread may read.
  */
 final class Journal {
   /**
@@ -39,6 +40,12 @@ final class Journal {
 
   /** Maximum number of bytes scanned per read, so that other reads are not starved. */
   private static final int MAX_READ_BYTES = 256 << 10;
+
+  /**
+   * With an archive, the newer part can take this fraction of the message log. That is enough to
+   * list all its frames, which have at least 1 KiB, if subject names have about 20 bytes.
+   */
+  private static final int LOG_BYTES_PER_BYTE = 32;
 
   private static final int KEY_BYTES = 17;
 
@@ -94,6 +101,9 @@ final class Journal {
     }
     boolean adds = adopts || !changes.messages().isEmpty();
     if (adds) {
+      if (isNewerPartFull(changes.level(), isCleaned)) {
+        startNewerPart(batch, here, isCleaned);
+      }
       add(batch, here, changes.messages(), isCleaned);
     }
     long removed = isCleaned ? removedMessages(changes) : 0;
@@ -107,17 +117,25 @@ final class Journal {
     }
   }
 
+  private boolean isNewerPartFull(int level, boolean isCleaned) {
+    boolean followsLog = !isCleaned && !LegacyFormat.FIXED_SIZE_JOURNAL.appliesAt(level);
+    return newerBytes >= maxBytes.getAsLong() / 2
+        && (!followsLog || newerBytes >= db.frameBytes() / LOG_BYTES_PER_BYTE);
+  }
+
+  private void startNewerPart(WriteBatch batch, JournalPosition here, boolean isCleaned)
+      throws RocksDBException {
+    if (!isCleaned) {
+      horizon = middle; // must be set before the rows are deleted
+      batch.deleteRange(Rows.numbers(Rows.JOURNAL), JournalRow.key(middle));
+    }
+    middle = here;
+    newerBytes = 0;
+  }
+
   private void add(
       WriteBatch batch, JournalPosition here, List<StoredMessage> messages, boolean isCleaned)
       throws RocksDBException {
-    if (newerBytes >= maxBytes.getAsLong() / 2) {
-      if (!isCleaned) {
-        horizon = middle; // must be set before the rows are deleted
-        batch.deleteRange(Rows.numbers(Rows.JOURNAL), JournalRow.key(middle));
-      }
-      middle = here;
-      newerBytes = 0;
-    }
     byte[] row = JournalRow.encode(JournalRow.ranges(here, messages));
     batch.put(JournalRow.key(here), row);
     newerBytes += KEY_BYTES + row.length;

@@ -2,10 +2,12 @@ package org.raftbroker.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -158,6 +160,27 @@ final class JournalTest {
 
     assertThat(store.reader().journal(START, SubjectPattern.ALL, HashRange.ALL, 99)).isNull();
     assertThat(store.reader().fixedJournalStart()).isEmpty();
+  }
+
+  /** Regression test: with an archive, a replay of local messages read a block per message. */
+  @Test
+  void growsAndShrinksWithTheMessageLogOfAnArchivedShard() {
+    byte[] large = new byte[2_000];
+    entry(store, 1).openArchive().write();
+    for (int time = 1; time <= 50; time++) {
+      new Random(time).nextBytes(large);
+      entry(store, time).append(A, large).write();
+      store.flush();
+    }
+    assertThat(read(START, 99).ranges()).hasSize(50);
+
+    entry(store, 50).evict(A, 50).remove(A).write();
+    await().until(() -> store.compact(50, true, 1 << 20) && store.db.frameBytes() < 4_000);
+    for (int i = 0; i < 20; i++) {
+      entry(store, 51).append(B, BODY).write();
+    }
+
+    assertThat(store.reader().journal(START, SubjectPattern.ALL, HashRange.ALL, 99)).isNull();
   }
 
   @Test
