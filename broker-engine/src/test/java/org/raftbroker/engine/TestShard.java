@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -118,7 +119,10 @@ public final class TestShard
   public volatile boolean isNearlyFull;
   public volatile boolean isServing;
   public volatile boolean knowsLeader;
-  public volatile int initialLevel = FeatureLevel.FIRST;
+  public volatile OptionalInt initialLevel = OptionalInt.of(FeatureLevel.FIRST);
+
+  /** The number of further entries that the log rejects. */
+  public final AtomicInteger entriesToReject = new AtomicInteger();
 
   /** Whether the log rejects new entries, as it does during a leadership transfer. */
   public volatile boolean rejectsEntries;
@@ -208,7 +212,7 @@ public final class TestShard
               }
 
               @Override
-              public int initialLevel() {
+              public OptionalInt initialLevel() {
                 return initialLevel;
               }
             });
@@ -430,7 +434,7 @@ public final class TestShard
 
   @Override
   public CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
-    if (rejectsEntries) {
+    if (rejectsEntries || entriesToReject.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
       return failedFuture(new IllegalStateException("the leader is stepping down"));
     }
     return CompletableFuture.supplyAsync(

@@ -1,10 +1,12 @@
 package org.raftbroker.raft;
 
 import java.util.List;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
@@ -90,7 +92,8 @@ public final class Admission {
     if (submissions.isEmpty()) {
       return replica.diskFull();
     }
-    return (awaitsArchiveInitialization() && !areClusterMapChanges(submissions))
+    boolean isStarting = awaitsArchiveInitialization() || awaitsInitialLevel();
+    return (isStarting && !areClusterMapChanges(submissions))
             || (fence != null
                 && submissions.stream().map(Submission::command).anyMatch(Command::assignsIds))
         ? new IllegalStateException("shard " + number + " is not assigning IDs yet")
@@ -121,13 +124,19 @@ public final class Admission {
   }
 
   /**
-   * Returns an error if the shard is not yet open for writes, or null otherwise. A shard is opened
-   * by the log entry that initializes its archive. Checking the local replica's applied state is
-   * sufficient, because any later submission follows that entry in the log. Without a serving
-   * replica, the check uses the state last reported by a remote replica, and the leader has the
-   * final say.
+   * Returns an error if the shard is not yet open for writes, or null otherwise. With an archive, a
+   * shard is opened by the log entry that initializes it. Checking the local replica's applied
+   * state is sufficient, because any later submission follows that entry in the log. Without a
+   * serving replica, the check uses the state last reported by a remote replica, and the leader has
+   * the final say.
    */
   private @Nullable BrokerException notOpen() {
+    if (awaitsInitialLevel()) {
+      return new BrokerException(
+          Reason.REPLICA_UNAVAILABLE,
+          "shard %s is new, and this node has not learned the cluster's feature level yet; retry"
+              .formatted(number));
+    }
     return archive == null || leaders.problem() != null || !mayBeNew()
         ? null
         : archive.notOpen(number, appliedState());
@@ -147,11 +156,23 @@ public final class Admission {
     return archive != null && !localState().open() && mayBeNew();
   }
 
-  /**
-   * Returns whether the local replica accepts writes, although its log has set no feature level.
-   */
-  boolean lacksLevel() {
-    return reader.ifServed(store -> store.level() == FeatureLevel.FIRST).orElse(false)
+  /** Returns the feature level that the local log must record before any other entry, if any. */
+  OptionalInt missingLevel() {
+    return isUnusedAtFirstLevel()
+        ? directory.initialLevel().stream().filter(level -> level > FeatureLevel.FIRST).findAny()
+        : OptionalInt.empty();
+  }
+
+  private boolean awaitsInitialLevel() {
+    return isUnusedAtFirstLevel() && directory.initialLevel().isEmpty();
+  }
+
+  /** A log with subjects at the first level is from release 1.0; only an upgrade raises it. */
+  private boolean isUnusedAtFirstLevel() {
+    return reader
+            .ifServed(
+                store -> store.level() == FeatureLevel.FIRST && store.lastSubjectNumber() == 0)
+            .orElse(false)
         && !awaitsArchiveInitialization();
   }
 

@@ -8,16 +8,15 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -63,7 +62,7 @@ final class EntryQueue {
   private final ReplicatedShard.Context shared;
   private final int maxEntryBytes;
   private final ApplyCost cost;
-  private final BooleanSupplier lacksLevel;
+  private final Supplier<OptionalInt> missingLevel;
   private final Supplier<@Nullable BrokerException> fenceError;
 
   // All guarded by "this".
@@ -73,19 +72,16 @@ final class EntryQueue {
   private int inFlight;
   private boolean pausesHighFanOut;
 
-  /**
-   * Creates the queue. {@code lacksLevel} tests whether the log is ready for its initial feature
-   * level.
-   */
+  /** Creates the queue. {@code missingLevel} implements {@link Admission#missingLevel}. */
   EntryQueue(
       int shard,
       ReplicatedLog log,
       ReplicatedShard.Context shared,
       ApplyCost cost,
-      BooleanSupplier lacksLevel,
+      Supplier<OptionalInt> missingLevel,
       Supplier<@Nullable BrokerException> fenceError) {
     this.cost = cost;
-    this.lacksLevel = lacksLevel;
+    this.missingLevel = missingLevel;
     this.fenceError = fenceError;
     this.linger = new Linger(shared.timer(), this::proposeWaiting);
     this.shard = shard;
@@ -149,11 +145,11 @@ final class EntryQueue {
         && ((inFlight == 0 && !linger.shouldLinger(messages(waiting), waitingBytes))
             || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
       boolean wasPaused = pausesHighFanOut;
-      List<Waiting> entry = takeEntry();
+      OptionalInt level = missingLevel.get();
+      List<Waiting> entry = level.isPresent() ? levelEntry(level.getAsInt()) : takeEntry();
       if (entry.isEmpty()) {
         break; // all submissions were rejected or postponed
       }
-      initializeLevel();
       inFlight++;
       proposed.add(
           new Proposed(
@@ -166,14 +162,29 @@ final class EntryQueue {
   }
 
   /**
-   * Starts a new log at the cluster's feature level. This takes an entry of its own, because a
-   * level applies from the next entry on. After a failure, the next entry repeats it.
+   * Returns the entry that starts a new log at the cluster's feature level, or nothing while an
+   * entry is in flight. All submissions wait until it is applied, and fail if it fails.
    */
-  private void initializeLevel() {
-    if (lacksLevel.getAsBoolean() && shared.directory().initialLevel() > FeatureLevel.FIRST) {
-      Command raise = Command.raiseLevel(shared.directory().initialLevel());
-      var unused = log.append(List.of(new Submission(Submission.NO_ORIGIN, 0, raise)));
+  private List<Waiting> levelEntry(int level) {
+    if (inFlight > 0) {
+      return List.of();
     }
+    CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+    var unused = outcome.exceptionally(this::failWaiting);
+    return List.of(
+        new Waiting(
+            new Submission(Submission.NO_ORIGIN, 0, Command.raiseLevel(level)), 0, outcome));
+  }
+
+  private Outcome failWaiting(Throwable failure) {
+    List<Waiting> failed;
+    synchronized (this) {
+      failed = List.copyOf(waiting);
+      waiting.clear();
+      waitingBytes = 0;
+    }
+    failed.forEach(one -> one.outcome.completeExceptionally(failure));
+    return Outcome.NO_IDS;
   }
 
   private void proposeWaiting() {

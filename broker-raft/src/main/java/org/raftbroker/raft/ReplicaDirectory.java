@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
@@ -26,9 +27,12 @@ public interface ReplicaDirectory {
     return null;
   }
 
-  /** Returns the feature level at which a new log starts. All members must support it. */
-  default int initialLevel() {
-    return FeatureLevel.FIRST;
+  /**
+   * Returns the feature level at which a new log starts, which all members support. Empty until
+   * this node has learned it.
+   */
+  default OptionalInt initialLevel() {
+    return OptionalInt.of(FeatureLevel.FIRST);
   }
 
   /** Returns a new list of the members other than {@code selfId} that have a replica of a shard. */

@@ -109,7 +109,7 @@ public final class ReplicatedShard implements Shard {
             () -> range().modulus(),
             () -> !writer().mayFollow(LegacyRule.INDIVISIBLE_SUBMISSIONS));
     var entries =
-        new EntryQueue(number, log, shared, cost, admission::lacksLevel, admission::fenceError);
+        new EntryQueue(number, log, shared, cost, admission::missingLevel, admission::fenceError);
     var groupCommit = new GroupCommit(number, shared, leaders, entries, cost, this::tenants);
     this.writer = new ShardWriter(number, shared, leaders, admission, cost, entries, groupCommit);
     this.splits = groupCommit.splits;

@@ -147,13 +147,14 @@ final class AdmissionTest {
 
   @Test
   void newShardIsReadyForItsLevelOnlyAfterTheArchiveIsOpen() {
-    assertThat(leader.shard.admission().lacksLevel()).isFalse();
+    leader.initialLevel = FeatureLevel.supported();
+    assertThat(leader.shard.admission().missingLevel()).isEmpty();
 
     store.apply(Command.openArchive(1));
-    assertThat(leader.shard.admission().lacksLevel()).isTrue();
+    assertThat(leader.shard.admission().missingLevel()).hasValue(FeatureLevel.supported());
 
     store.apply(Command.raiseLevel(FeatureLevel.supported()));
-    assertThat(leader.shard.admission().lacksLevel()).isFalse();
+    assertThat(leader.shard.admission().missingLevel()).isEmpty();
   }
 
   @Test

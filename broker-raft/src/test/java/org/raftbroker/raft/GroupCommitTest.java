@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -155,7 +156,7 @@ class GroupCommitTest {
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               NO_GROUPS,
-              () -> false,
+              OptionalInt::empty,
               () -> null);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, Command.reserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
@@ -235,7 +236,7 @@ class GroupCommitTest {
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               MANY_GROUPS,
-              () -> false,
+              OptionalInt::empty,
               () -> null);
       Command costly =
           new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
@@ -342,7 +343,7 @@ class GroupCommitTest {
         0,
         shared,
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
-        new EntryQueue(0, log, shared, atLeader, () -> false, () -> null),
+        new EntryQueue(0, log, shared, atLeader, OptionalInt::empty, () -> null),
         atSender,
         () -> tenants);
   }

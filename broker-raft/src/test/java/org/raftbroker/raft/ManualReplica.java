@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,7 @@ final class ManualReplica
   @Nullable String problem;
   @Nullable BrokerException diskFull;
   int clusterLevel = FeatureLevel.supported();
+  int initialLevel = FeatureLevel.FIRST;
 
   /** The shard on node n2, if that node has a replica. */
   @Nullable ReplicatedShard peer;
@@ -128,6 +130,11 @@ final class ManualReplica
   @Override
   public @Nullable BrokerException rejection(int level) {
     return level > clusterLevel ? FeatureLevel.tooLow(level, clusterLevel) : null;
+  }
+
+  @Override
+  public OptionalInt initialLevel() {
+    return OptionalInt.of(initialLevel);
   }
 
   @Override

@@ -3,11 +3,12 @@ package org.raftbroker.server.cluster;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.LegacyCluster;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.ReplicaDirectory;
 
 /**
@@ -68,11 +69,16 @@ public final class PlacedReplicas implements ReplicaDirectory {
   }
 
   @Override
-  public int initialLevel() {
+  public OptionalInt initialLevel() {
     // A shard must not be ahead of the other members, whose version only the cluster's map shows,
     // nor of the databases, which reach the target level when they are claimed.
-    return !current.isKnown() || (hasArchive && current.map().archiveId().isEmpty())
-        ? FeatureLevel.FIRST
-        : current.map().levels().target();
+    boolean isKnown = current.isKnown();
+    ClusterMap map = current.map();
+    int target = map.levels().target();
+    boolean awaitsClaim =
+        hasArchive
+            && map.archiveId().isEmpty()
+            && !LegacyCluster.UNCLAIMED_DATABASES.appliesAt(target);
+    return !isKnown || awaitsClaim ? OptionalInt.empty() : OptionalInt.of(target);
   }
 }

@@ -16,21 +16,30 @@ class PlacedReplicasTest {
   @Test
   void newShardStartsAtTheLevelOfAnOlderCluster() {
     PlacedReplicas directory = new PlacedReplicas(current, false);
-    assertThat(directory.initialLevel()).isEqualTo(FeatureLevel.FIRST);
+    assertThat(directory.initialLevel()).isEmpty();
 
     current.offer(1, NEW.withLevels(new Levels(FeatureLevel.FIRST, FeatureLevel.ISOLATION, 0, 0)));
 
-    assertThat(directory.initialLevel()).isEqualTo(FeatureLevel.ISOLATION);
+    assertThat(directory.initialLevel()).hasValue(FeatureLevel.ISOLATION);
   }
 
   @Test
   void newShardDoesNotOvertakeTheDatabases() {
     PlacedReplicas directory = new PlacedReplicas(current, true);
     current.offer(1, NEW);
-    assertThat(directory.initialLevel()).isEqualTo(FeatureLevel.FIRST);
+    assertThat(directory.initialLevel()).isEmpty();
 
     current.offer(2, NEW.withArchiveId("archive"));
 
-    assertThat(directory.initialLevel()).isEqualTo(FeatureLevel.supported());
+    assertThat(directory.initialLevel()).hasValue(FeatureLevel.supported());
+  }
+
+  @Test
+  void newShardOfAClusterThatNeverClaimsItsDatabasesDoesNotWait() {
+    PlacedReplicas directory = new PlacedReplicas(current, true);
+
+    current.offer(1, NEW.withLevels(new Levels(FeatureLevel.FIRST, FeatureLevel.SPLITS, 0, 0)));
+
+    assertThat(directory.initialLevel()).hasValue(FeatureLevel.SPLITS);
   }
 }
