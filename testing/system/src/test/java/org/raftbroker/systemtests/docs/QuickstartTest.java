@@ -115,6 +115,7 @@ class QuickstartTest {
     assertThat(ctl(3, "fetch orders 1")).isEqualTo("archived");
 
     assertThat(processesIn("cassandra")).isNotEmpty();
+    assertThat(DATA.resolve("cassandra/java.args")).content().doesNotContain("TieredStopAtLevel");
     assertThat(processesIn("postgres")).isNotEmpty();
     assertThat(DATA.resolve("services/envoy1/publish-rate.yaml")).content().contains("10000");
 
