@@ -17,9 +17,9 @@ jobs:
       matrix:
         command:
           - ./test --all
-          - testing/run --preset production
-          - testing/run --preset disaster --storage databases
-          - testing/run --preset power
+          - ./dev faults --preset production
+          - ./dev faults --preset disaster --storage databases
+          - ./dev faults --preset power
     steps:
       - uses: actions/checkout@v5
         with:

@@ -80,7 +80,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- testing/simulate runs from target/classes and target/lib. -->
+        <!-- ./dev simulate runs from target/classes and target/lib. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>

@@ -56,7 +56,7 @@
       <artifactId>grpc-stub</artifactId>
     </dependency>
     <dependency>
-      <!-- The client for another broker that testing/compare measures. -->
+      <!-- The client for another broker that ./dev compare measures. -->
       <groupId>io.nats</groupId>
       <artifactId>jnats</artifactId>
       <version>2.26.2</version>
@@ -274,7 +274,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- testing/run runs from target/classes and target/lib. -->
+        <!-- ./dev faults runs from target/classes and target/lib. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>

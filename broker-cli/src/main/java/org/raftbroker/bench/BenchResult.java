@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.HdrHistogram.Histogram;
 
 /**
  * The result of a measurement.
@@ -18,9 +17,8 @@ import org.HdrHistogram.Histogram;
  * @param parameters the parameters of the workload, in display order
  * @param unit what was counted: messages or deliveries
  * @param seconds duration of the measurement, excluding the warm-up
- * @param count the number of units completed in that time
- * @param micros latencies in microseconds; empty if the workload has no meaningful latency
- * @param failures number of messages that failed during the measurement, keyed by gRPC code
+ * @param measured the units completed in that time, and the failures by gRPC code; without
+ *     latencies if the workload has no meaningful latency
  * @param failedOutside number of messages that failed before or after the measurement
  * @param violations number of API guarantee violations, keyed by rule; empty if there were none
  * @param fsyncMillis median time to write 4 KiB durably on this machine
@@ -31,24 +29,20 @@ public record BenchResult(
     String unit,
     Duration warmUp,
     double seconds,
-    long count,
-    Histogram micros,
-    SortedMap<String, Long> failures,
+    Meter.Interval measured,
     long failedOutside,
     SortedMap<String, Long> violations,
     double fsyncMillis) {
 
   private static final double[] PERCENTILES = {50, 90, 99, 99.9, 100};
-  private static final double MICROS_PER_MILLI = 1_000;
 
   public BenchResult {
     parameters = Collections.unmodifiableMap(new LinkedHashMap<>(parameters));
-    failures = Collections.unmodifiableSortedMap(new TreeMap<>(failures));
     violations = Collections.unmodifiableSortedMap(new TreeMap<>(violations));
   }
 
   private double perSecond() {
-    return count / seconds;
+    return measured.done() / seconds;
   }
 
   /** Returns whether all checks passed. */
@@ -67,15 +61,20 @@ public record BenchResult(
         text,
         "  rate",
         String.format(
-            Locale.ROOT, "%,.0f %s/s (%,d in %.1f s)", perSecond(), unit, count, seconds));
-    if (micros.getTotalCount() > 0) {
+            Locale.ROOT,
+            "%,.0f %s/s (%,d in %.1f s)",
+            perSecond(),
+            unit,
+            measured.done(),
+            seconds));
+    if (measured.micros().getTotalCount() > 0) {
       String latency =
           Arrays.stream(PERCENTILES)
-              .mapToObj(p -> label(p) + " " + millis(micros.getValueAtPercentile(p)))
+              .mapToObj(p -> label(p) + " " + format(measured.millis(p)))
               .collect(Collectors.joining("  "));
       line(text, "  latency", latency);
     }
-    line(text, "  failed", failures.isEmpty() ? "none" : failures.toString());
+    line(text, "  failed", measured.failed() == 0 ? "none" : measured.failures().toString());
     if (failedOutside > 0) {
       line(text, "  ", failedOutside + " more failed outside the measurement window");
     }
@@ -95,17 +94,16 @@ public record BenchResult(
     fields.put("unit", unit);
     fields.put("warmUpSeconds", warmUp.toMillis() / 1000.0);
     fields.put("seconds", seconds);
-    fields.put("count", count);
+    fields.put("count", measured.done());
     fields.put("perSecond", perSecond());
-    if (micros.getTotalCount() > 0) {
+    if (measured.micros().getTotalCount() > 0) {
       Map<String, Double> latencies = new LinkedHashMap<>();
       for (double percentile : PERCENTILES) {
-        latencies.put(
-            label(percentile), micros.getValueAtPercentile(percentile) / MICROS_PER_MILLI);
+        latencies.put(label(percentile), measured.millis(percentile));
       }
       fields.put("latencyMillis", latencies);
     }
-    fields.put("failures", failures);
+    fields.put("failures", measured.failures());
     fields.put("failedOutsideMeasuredTime", failedOutside);
     fields.put("verified", verified());
     fields.put("violations", violations);
@@ -114,8 +112,7 @@ public record BenchResult(
   }
 
   /** Formats a latency for display. */
-  static String millis(long micros) {
-    double millis = micros / MICROS_PER_MILLI;
+  static String format(double millis) {
     return String.format(Locale.ROOT, millis < 10 ? "%.2f ms" : "%.1f ms", millis);
   }
 

@@ -22,7 +22,7 @@ final class Caller {
    * on any thread.
    */
   interface Call {
-    void begin(Caller caller, long number, long intendedNanos) throws InterruptedException;
+    void begin(Caller caller, long number, long intendedNanos) throws Exception;
   }
 
   /**
@@ -75,7 +75,7 @@ final class Caller {
       }
       free.acquire(window);
       finished.complete(null);
-    } catch (InterruptedException | RuntimeException e) {
+    } catch (Exception e) {
       finished.completeExceptionally(e);
     }
   }

@@ -1,16 +1,25 @@
 package org.raftbroker.bench;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.Channel;
 import io.grpc.Status;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.message.Failures;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResponse;
 
 /**
  * The clients of a measurement. Each client first connects to its assigned node and fails over to
@@ -41,6 +50,37 @@ final class Clients implements AutoCloseable {
   /** Returns the clients, interleaved by node. */
   List<Client> all() {
     return all;
+  }
+
+  /** Returns one sender per client, which records the IDs that it receives in the subjects. */
+  List<PublishLoad.Sender> senders(PublishMode mode, Subjects subjects, Meter meter) {
+    List<PublishLoad.Sender> senders = new ArrayList<>();
+    for (Client client : all) {
+      Rpc rpc =
+          mode == PublishMode.UNARY ? unary(client.broker) : client.broker.publisher()::publish;
+      PublishLoad.Publishing publishing =
+          (subject, body) ->
+              rpc.publish(subjects.name(subject), UnsafeByteOperations.unsafeWrap(body))
+                  .thenAccept(id -> subjects.acknowledge(subject, id, meter));
+      senders.add(new PublishLoad.Sender(publishing, meter));
+    }
+    return senders;
+  }
+
+  private interface Rpc {
+    CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
+  }
+
+  private static Rpc unary(BrokerClient client) {
+    String keyPrefix = "#" + Long.toHexString(new SecureRandom().nextLong()) + "-";
+    AtomicLong count = new AtomicLong();
+    return (subject, body) -> {
+      var request = PublishRequest.newBuilder().setSubject(subject).setBody(body);
+      request.setIdempotencyKey(keyPrefix + count.incrementAndGet());
+      return client
+          .call(BrokerGrpc.getPublishMethod(), request.build(), RetryPolicy.ALWAYS)
+          .thenApply(PublishResponse::getId);
+    };
   }
 
   /** Returns the connection of subscriber {@code i}. Subscribers are spread over all clients. */

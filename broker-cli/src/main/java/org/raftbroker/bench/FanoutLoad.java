@@ -21,7 +21,7 @@ final class FanoutLoad implements Load {
   private final Subjects subjects = new Subjects("fanout", 1);
   private final Meter meter;
   private final Duration timeout;
-  private final byte[] randomBytes;
+  private final Bodies bodies;
 
   /**
    * Delivery counts, indexed by ID modulo the array length. The array is large enough that two
@@ -49,7 +49,7 @@ final class FanoutLoad implements Load {
     }
     this.meter = meter;
     this.timeout = settings.timeout();
-    this.randomBytes = PublishLoad.randomBytes(settings.bodyBytes());
+    this.bodies = new Bodies(settings.bodyBytes());
     this.deliveriesById = new AtomicIntegerArray(Integer.highestOneBit(outstanding) * 4);
     for (int i = 0; i < subscriberCount; i++) {
       subscribers.add(
@@ -60,14 +60,15 @@ final class FanoutLoad implements Load {
               meter,
               (reader, message) -> delivered(message)));
     }
-    long startNanos = System.nanoTime();
+    List<Pacer> pacers =
+        Pacer.interleaved(publisherCount, settings.ratePerSecond(), System.nanoTime());
     for (int i = 0; i < publisherCount; i++) {
       Publisher publisher = clients.all().get(i % clients.all().size()).broker().publisher();
       publishers.add(publisher);
       int number = i;
       callers.add(
           new Caller(
-              Pacer.of(settings.ratePerSecond() / publisherCount, startNanos),
+              pacers.get(i),
               Math.toIntExact(PublishLoad.share(outstanding, publisherCount, i)),
               Long.MAX_VALUE,
               (caller, message, intended) ->
@@ -93,8 +94,8 @@ final class FanoutLoad implements Load {
     publishers.forEach(Publisher::close);
   }
 
-  @Override
-  public void check(long failed) {
+  /** Verifies the run after it has stopped, given the number of failed messages. */
+  void check(long failed) {
     for (Reader subscriber : subscribers) {
       subscriber.close();
       long missed = subjects.highest(0) - subscriber.lastId();
@@ -123,7 +124,7 @@ final class FanoutLoad implements Load {
   }
 
   private ByteString stamped(long nanos, int publisher) {
-    byte[] body = randomBytes.clone();
+    byte[] body = bodies.next();
     ByteBuffer.wrap(body).putLong(nanos).putInt(publisher);
     return UnsafeByteOperations.unsafeWrap(body);
   }

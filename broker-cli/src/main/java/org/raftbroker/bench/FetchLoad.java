@@ -25,13 +25,13 @@ final class FetchLoad implements Load {
     this.timeout = settings.timeout();
     this.bodyBytes = settings.bodyBytes();
     int used = Math.min(outstanding, clients.all().size());
-    long startNanos = System.nanoTime();
+    List<Pacer> pacers = Pacer.interleaved(used, settings.ratePerSecond(), System.nanoTime());
     for (int i = 0; i < used; i++) {
       BrokerClient client = clients.all().get(i).broker();
       Random random = new Random(ID_SEED + i);
       callers.add(
           new Caller(
-              Pacer.of(settings.ratePerSecond() / used, startNanos),
+              pacers.get(i),
               Math.toIntExact(PublishLoad.share(outstanding, used, i)),
               Long.MAX_VALUE,
               (caller, number, intended) -> {

@@ -35,7 +35,7 @@ public final class FsyncProbe {
   }
 
   private static double median(FileChannel channel) throws IOException {
-    ByteBuffer block = ByteBuffer.wrap(PublishLoad.randomBytes(BLOCK_BYTES));
+    ByteBuffer block = ByteBuffer.wrap(new Bodies(BLOCK_BYTES).next());
     long[] nanos = new long[ROUNDS];
     for (int i = 0; i < ROUNDS; i++) {
       long start = System.nanoTime();

@@ -7,10 +7,4 @@ interface Load {
 
   /** Stops the load and waits, for a limited time, for in-flight messages. */
   void stop();
-
-  /**
-   * Runs the end-of-run checks. {@code failed} is the number of messages that failed during the
-   * run.
-   */
-  default void check(long failed) {}
 }

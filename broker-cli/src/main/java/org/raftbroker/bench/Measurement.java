@@ -6,10 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
-import org.HdrHistogram.Histogram;
 
 /**
  * Runs a load through the warm-up and measurement phases, and prints a progress line every second.
@@ -17,8 +16,16 @@ import org.HdrHistogram.Histogram;
 record Measurement(BenchSettings settings, PrintStream progress) {
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /**
+   * @param check verifies the run after the load has stopped, given the number of failed messages
+   */
   BenchResult run(
-      String workload, Map<String, String> parameters, String unit, Load load, Meter meter) {
+      String workload,
+      Map<String, String> parameters,
+      String unit,
+      Load load,
+      Meter meter,
+      LongConsumer check) {
     double fsyncMillis = FsyncProbe.medianMillis(settings.probeDir());
     meter.nextInterval(); // exclude messages that were published in advance
     load.start();
@@ -28,17 +35,15 @@ record Measurement(BenchSettings settings, PrintStream progress) {
     // Messages still in flight at the end of the measurement are not counted in either phase, but
     // they must succeed.
     load.stop();
-    long failedOutside = warming.failed + meter.nextInterval().failed();
-    load.check(measured.failed + failedOutside);
+    long failedOutside = warming.total.failed() + meter.nextInterval().failed();
+    check.accept(measured.total.failed() + failedOutside);
     return new BenchResult(
         workload,
         parameters,
         unit,
         Duration.ofMillis(Math.round(warming.seconds * 1000)),
         measured.seconds,
-        measured.done,
-        measured.micros,
-        measured.failures,
+        measured.total,
         failedOutside,
         meter.violations(),
         fsyncMillis);
@@ -62,15 +67,14 @@ record Measurement(BenchSettings settings, PrintStream progress) {
   }
 
   private void print(String name, double at, double seconds, Meter.Interval interval) {
-    Histogram micros = interval.micros();
     String latency =
-        micros.getTotalCount() == 0
+        interval.micros().getTotalCount() == 0
             ? ""
             : String.format(
                 Locale.ROOT,
                 "  p50 %s  p99 %s",
-                BenchResult.millis(micros.getValueAtPercentile(50)),
-                BenchResult.millis(micros.getValueAtPercentile(99)));
+                BenchResult.format(interval.millis(50)),
+                BenchResult.format(interval.millis(99)));
     progress.printf(
         Locale.ROOT,
         "%-7s %3.0f s  %,10.0f/s%s%s%n",
@@ -95,19 +99,13 @@ record Measurement(BenchSettings settings, PrintStream progress) {
 
   /** The totals of the warm-up phase or the measurement phase. */
   private static final class Phase {
-    private final Histogram micros = new Histogram(3);
-    private final TreeMap<String, Long> failures = new TreeMap<>();
     private final List<Long> doneEachSecond = new ArrayList<>();
-    private long done;
-    private long failed;
+    private Meter.Interval total = Meter.Interval.of(0);
     private double seconds;
 
     void add(Meter.Interval interval) {
-      done += interval.done();
-      failed += interval.failed();
+      total = total.plus(interval);
       doneEachSecond.add(interval.done());
-      micros.add(interval.micros());
-      interval.failures().forEach((code, count) -> failures.merge(code, count, Long::sum));
     }
   }
 }

@@ -1,17 +1,20 @@
 package org.raftbroker.bench;
 
 import io.grpc.Status;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
+import org.jspecify.annotations.Nullable;
 
 /** Counts completed messages, their latencies, failures and violations. Thread-safe. */
-final class Meter {
+public final class Meter {
   private static final long HIGHEST_MICROS = TimeUnit.MINUTES.toMicros(10);
   private static final int DIGITS = 3;
 
@@ -19,9 +22,29 @@ final class Meter {
   private final Recorder micros = new Recorder(1, HIGHEST_MICROS, DIGITS);
   private final Map<String, LongAdder> failures = new ConcurrentHashMap<>();
   private final Map<String, LongAdder> violations = new ConcurrentHashMap<>();
+  private final AtomicReference<@Nullable Throwable> firstFailure = new AtomicReference<>();
 
   /** The completions, latencies and failures recorded during one reporting interval. */
-  record Interval(long done, Histogram micros, SortedMap<String, Long> failures) {
+  public record Interval(long done, Histogram micros, SortedMap<String, Long> failures) {
+    /** Returns an interval without latencies or failures. */
+    public static Interval of(long done) {
+      return new Interval(done, new Histogram(DIGITS), new TreeMap<>());
+    }
+
+    public Interval plus(Interval other) {
+      Interval sum = of(done + other.done);
+      for (Interval part : List.of(this, other)) {
+        sum.micros.add(part.micros);
+        part.failures.forEach((code, count) -> sum.failures.merge(code, count, Long::sum));
+      }
+      return sum;
+    }
+
+    /** Returns the latency at a percentile from 0 to 100, in milliseconds. */
+    public double millis(double percentile) {
+      return micros.getValueAtPercentile(percentile) / 1e3;
+    }
+
     long failed() {
       return failures.values().stream().mapToLong(Long::longValue).sum();
     }
@@ -39,6 +62,17 @@ final class Meter {
     done.increment();
   }
 
+  /** Counts a failed call. */
+  void failed(Throwable failure) {
+    firstFailure.compareAndSet(null, failure);
+    failed(Clients.code(failure));
+  }
+
+  /** Returns the first failure of a call during the entire run, or null if there was none. */
+  public @Nullable Throwable firstFailure() {
+    return firstFailure.get();
+  }
+
   /** Counts a failed message or a broken subscription. */
   void failed(Status.Code code) {
     failures.computeIfAbsent(code.name(), name -> new LongAdder()).increment();
@@ -52,7 +86,7 @@ final class Meter {
   /**
    * Returns the statistics recorded since the previous call. Must be called from a single thread.
    */
-  Interval nextInterval() {
+  public Interval nextInterval() {
     SortedMap<String, Long> failed = new TreeMap<>();
     failures.forEach(
         (code, count) -> {

@@ -33,11 +33,21 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
       Meter meter = new Meter();
       Subjects subjects = new Subjects("publish", settings.subjects());
       Load load =
-          new PublishLoad(clients, settings, mode, outstanding, Long.MAX_VALUE, subjects, meter);
+          new PublishLoad(
+              clients.senders(mode, subjects, meter),
+              traffic(outstanding).atRate(settings.ratePerSecond()),
+              PublishLoad.UNLIMITED,
+              settings.timeout());
       Map<String, String> parameters =
           parameters("outstanding", outstanding, "mode", mode.name().toLowerCase(Locale.ROOT));
       return new Measurement(settings, progress)
-          .run("publish", parameters, "messages", load, meter);
+          .run(
+              "publish",
+              parameters,
+              "messages",
+              load,
+              meter,
+              failed -> subjects.checkDense(failed, meter));
     }
   }
 
@@ -52,7 +62,8 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
       Subjects subjects = filled(clients, "fetch", messages, meter);
       Load load = new FetchLoad(clients, settings, outstanding, subjects, meter);
       Map<String, String> parameters = parameters("outstanding", outstanding, "stored", messages);
-      return new Measurement(settings, progress).run("fetch", parameters, "messages", load, meter);
+      return new Measurement(settings, progress)
+          .run("fetch", parameters, "messages", load, meter, failed -> {});
     }
   }
 
@@ -72,7 +83,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
       Map<String, String> parameters =
           parameters("subscribers", subscribers, "stored", messages, "frames", frames);
       return new Measurement(settings, progress)
-          .run("subscribe", parameters, "messages", load, meter);
+          .run("subscribe", parameters, "messages", load, meter, failed -> {});
     }
   }
 
@@ -82,14 +93,19 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
         "at least 1 subscriber and 1 publisher are required (--subscribers, --publishers)");
     try (Clients clients = Clients.open(settings)) {
       Meter meter = new Meter();
-      Load load = new FanoutLoad(clients, settings, subscribers, publishers, outstanding, meter);
+      FanoutLoad load =
+          new FanoutLoad(clients, settings, subscribers, publishers, outstanding, meter);
       Map<String, String> parameters =
           parameters(
               "subscribers", subscribers, "publishers", publishers, "outstanding", outstanding);
       parameters.remove("subjects");
       return new Measurement(settings, progress)
-          .run("fanout", parameters, "deliveries", load, meter);
+          .run("fanout", parameters, "deliveries", load, meter, load::check);
     }
+  }
+
+  private Traffic traffic(int outstanding) {
+    return new Traffic(outstanding, 0, settings.bodyBytes(), settings.subjects());
   }
 
   private Subjects filled(Clients clients, String workload, int messages, Meter meter) {
@@ -97,7 +113,10 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     Subjects subjects = new Subjects(workload, settings.subjects());
     PublishLoad fill =
         new PublishLoad(
-            clients, settings, PublishMode.STREAM, FILL_OUTSTANDING, messages, subjects, meter);
+            clients.senders(PublishMode.STREAM, subjects, meter),
+            traffic(FILL_OUTSTANDING),
+            messages,
+            settings.timeout());
     fill.start();
     fill.finish(FILL_TIMEOUT);
     Meter.Interval filled = meter.nextInterval();
@@ -105,7 +124,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
       throw new BenchException(
           "could not publish the test data for the read benchmark: " + filled.failures());
     }
-    fill.check(0);
+    subjects.checkDense(0, meter);
     return subjects;
   }
 

@@ -2,6 +2,7 @@ package org.raftbroker.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class PacerTest {
@@ -14,6 +15,14 @@ class PacerTest {
     assertThat(pace.untilNext(START + 5)).isZero();
     assertThat(pace.take(START + 5)).isEqualTo(START + 5);
     assertThat(pace.untilNext(START + 5)).isZero();
+  }
+
+  /** Regression test: all clients sent at the same instants, and so measured bursts. */
+  @Test
+  void interleavedPacersTakeTurns() {
+    assertThat(Pacer.interleaved(2, 1e6, START))
+        .map(pace -> List.of(pace.take(START), pace.take(START)))
+        .containsExactly(List.of(START, START + 2_000), List.of(START + 1_000, START + 3_000));
   }
 
   @Test

@@ -6,12 +6,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** Implements {@code testing/simulate}. */
+/** Implements {@code ./dev simulate}. */
 public final class Simulate {
   private static final String USAGE =
       """
-      Usage: testing/simulate SEED          prints the trace of one seed, and its digest last
-             testing/simulate FIRST LAST    runs these seeds on all processors, and lists those that fail
+      Usage: ./dev simulate SEED        prints the trace of one seed, and its digest last
+             ./dev simulate FIRST LAST  runs these seeds on all CPUs, and lists those that fail
 
       With --control as the first argument, simulates the control plane instead of the data plane.
       A seed is an integer. The exit code is 1 if an invariant was violated.""";

@@ -33,11 +33,11 @@ import picocli.CommandLine.Option;
 
 /**
  * Benchmarks RaftBroker and other brokers, and writes the medians to the documentation. The systems
- * take turns, so that other load on the machine affects all of them. Implements {@code
- * testing/compare}.
+ * take turns, so that other load on the machine affects all of them. Implements {@code ./dev
+ * compare}.
  */
 @Command(
-    name = "testing/compare",
+    name = "./dev compare",
     showDefaultValues = true,
     sortOptions = false,
     description = {

@@ -1,5 +1,5 @@
 /**
- * The {@code testing/compare} command, and the disks of the fault runner. Like any test, they use
+ * The {@code ./dev compare} command, and the disks of the fault runner. Like any test, they use
  * only the public classes of the cluster, load and history packages.
  */
 @NullMarked

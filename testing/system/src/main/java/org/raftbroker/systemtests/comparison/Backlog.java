@@ -1,9 +1,7 @@
 package org.raftbroker.systemtests.comparison;
 
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Queue;
-import java.util.concurrent.CompletableFuture;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -13,6 +11,8 @@ import java.util.function.Supplier;
 final class Backlog {
   /** A prime step between replayed subjects, because neighbours would share cached blocks. */
   private static final int STRIDE = 389;
+
+  private static final Duration STORE_TIMEOUT = Duration.ofMinutes(30);
 
   private final Servers servers;
   private final String prefix;
@@ -30,15 +30,8 @@ final class Backlog {
   /** Publishes the messages. With the database tier, includes archiving and evicting them. */
   Sample store(Servers.Publishing publisher) throws Exception {
     long startNanos = System.nanoTime();
-    Queue<CompletableFuture<?>> inFlight = new ArrayDeque<>();
-    for (int n = 0; n < messages; n++) {
-      if (inFlight.size() == workload.outstanding()) {
-        inFlight.remove().join();
-      }
-      inFlight.add(
-          publisher.publish(prefix + n % workload.subjects(), Load.body(workload.bodyBytes()), ""));
-    }
-    inFlight.forEach(CompletableFuture::join);
+    new WorkloadRun(servers, workload, List.of(publisher), prefix, messages)
+        .runToLimit(STORE_TIMEOUT);
     servers.awaitEvicted(prefix);
     return Sample.of(messages, System.nanoTime() - startNanos);
   }
@@ -49,11 +42,11 @@ final class Backlog {
 
   /** Replays one subject at a time, each with a new subscription. */
   Sample replayBySubject(Duration duration) throws Exception {
-    return replay(duration, this::nextSubject, messages / workload.subjects());
+    return replay(duration, this::nextSubject, messages / workload.traffic().subjects());
   }
 
   private String nextSubject() {
-    lastSubject = (lastSubject + STRIDE) % workload.subjects();
+    lastSubject = (lastSubject + STRIDE) % workload.traffic().subjects();
     return prefix + lastSubject;
   }
 
@@ -72,10 +65,10 @@ final class Backlog {
     long startNanos = System.nanoTime();
     Servers.Subscriber subscriber = servers.replay(server, subjects, unread::countDown);
     try (subscriber) {
-      if (!unread.await(Load.TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+      if (!unread.await(WorkloadRun.TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         throw new TimeoutException(
             "%d messages of %s are unread after %d s"
-                .formatted(unread.getCount(), subjects, Load.TIMEOUT_SECONDS));
+                .formatted(unread.getCount(), subjects, WorkloadRun.TIMEOUT_SECONDS));
       }
       return Sample.of(count, System.nanoTime() - startNanos);
     }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.raftbroker.bench.Bodies;
 import org.raftbroker.systemtests.comparison.Servers.Appending;
 import org.raftbroker.systemtests.comparison.Servers.Publishing;
 
@@ -17,13 +18,13 @@ final class EventStreams {
   private static final int LOADED_STREAMS = 100;
 
   private final Servers servers;
-  private final int bodyBytes;
+  private final Bodies bodies;
   private final List<Appending> appenders = new ArrayList<>();
   private final Map<String, Long> lastIds = new ConcurrentHashMap<>();
 
   EventStreams(Servers servers, Workload workload) throws Exception {
     this.servers = servers;
-    this.bodyBytes = workload.bodyBytes();
+    this.bodies = new Bodies(workload.traffic().bodyBytes());
     for (int server = 0; server < Servers.COUNT; server++) {
       appenders.add(servers.appender(server));
     }
@@ -54,7 +55,7 @@ final class EventStreams {
             .append(
                 subject,
                 lastIds.getOrDefault(subject, 0L),
-                Stream.generate(() -> Load.body(bodyBytes)).limit(events).toList())
+                Stream.generate(bodies::next).limit(events).toList())
             .thenAccept(id -> lastIds.put(subject, id));
   }
 
@@ -80,6 +81,6 @@ final class EventStreams {
   }
 
   private static String loadedSubject(int number) {
-    return Load.SUBJECTS + "stream." + number % LOADED_STREAMS;
+    return WorkloadRun.SUBJECTS + "stream." + number % LOADED_STREAMS;
   }
 }

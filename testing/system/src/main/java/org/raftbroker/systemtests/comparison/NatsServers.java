@@ -99,7 +99,8 @@ final class NatsServers implements Servers {
           .ignoreExceptionsInstanceOf(IOException.class)
           .until(
               () ->
-                  connect(url(server)).jetStream().publish(Load.SUBJECTS + 0, new byte[0]) != null);
+                  connect(url(server)).jetStream().publish(WorkloadRun.SUBJECTS + 0, new byte[0])
+                      != null);
       readers.add(connect(url(server)));
     }
   }
@@ -136,7 +137,7 @@ final class NatsServers implements Servers {
     StreamConfiguration stream =
         StreamConfiguration.builder()
             .name(STREAM)
-            .subjects(Load.SUBJECTS + ">")
+            .subjects(WorkloadRun.SUBJECTS + ">")
             .replicas(COUNT)
             .allowAtomicPublish()
             .build();

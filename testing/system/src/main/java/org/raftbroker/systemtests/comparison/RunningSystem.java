@@ -8,7 +8,7 @@ import org.raftbroker.systemtests.cluster.DirectoryTree;
 
 /** A contender's running servers, with their instruments. */
 record RunningSystem(
-    Contender contender, Servers servers, Trials trials, Meter meter, Path directory) {
+    Contender contender, Servers servers, Trials trials, CostMeter meter, Path directory) {
 
   /** Starts servers with empty disks. {@code memory} applies to each RaftBroker node. */
   static RunningSystem start(Contender contender, Plan plan, Path parent, String memory)
@@ -21,7 +21,7 @@ record RunningSystem(
     List<Long> pids = new ArrayList<>(childPids());
     pids.removeAll(otherSystems);
     pids.add(ProcessHandle.current().pid());
-    Meter meter = new Meter(servers.pids(), pids, directory);
+    CostMeter meter = new CostMeter(servers.pids(), pids, directory);
     return new RunningSystem(
         contender, servers, new Trials(servers, plan.seconds()), meter, directory);
   }

@@ -2,67 +2,64 @@ package org.raftbroker.systemtests.comparison;
 
 import java.util.List;
 import java.util.stream.IntStream;
-import org.HdrHistogram.Histogram;
+import org.raftbroker.bench.Meter.Interval;
 
 /**
  * The result of one workload.
  *
- * @param micros latencies from the scheduled send time to the acknowledgement. With {@link
- *     Workload.Mode#ALL_SERVERS}, each histogram belongs to one server, and the leader's is first
+ * @param byServer the acknowledgements, with latencies from the scheduled send time. With {@link
+ *     Workload.Mode#ALL_SERVERS}, each element belongs to one server, and the leader's is first
  * @param cpuSeconds CPU time of all servers
- * @param cost what a {@link Meter} measured, which may include work before and after the interval
+ * @param cost what a {@link CostMeter} measured, which may include work before and after the
+ *     interval
  */
 record Sample(
-    double seconds,
-    long acknowledged,
-    long delivered,
-    List<Histogram> micros,
-    double cpuSeconds,
-    Cost cost) {
+    double seconds, List<Interval> byServer, long delivered, double cpuSeconds, Cost cost) {
 
   /** Returns a sample without latencies. */
   static Sample of(long messages, long nanos) {
-    return new Sample(nanos / 1e9, messages, messages, List.of(), 0, Cost.NONE);
+    return new Sample(nanos / 1e9, List.of(Interval.of(messages)), messages, 0, Cost.NONE);
   }
 
   Sample withCost(Cost measured) {
-    return new Sample(seconds, acknowledged, delivered, micros, cpuSeconds, measured);
+    return new Sample(seconds, byServer, delivered, cpuSeconds, measured);
   }
 
   Sample plus(Sample other) {
-    List<Histogram> both =
-        IntStream.range(0, micros.size())
-            .mapToObj(n -> sum(List.of(micros.get(n), other.micros.get(n))))
+    List<Interval> both =
+        IntStream.range(0, byServer.size())
+            .mapToObj(n -> byServer.get(n).plus(other.byServer.get(n)))
             .toList();
     return new Sample(
         seconds + other.seconds,
-        acknowledged + other.acknowledged,
-        delivered + other.delivered,
         both,
+        delivered + other.delivered,
         cpuSeconds + other.cpuSeconds,
         cost.plus(other.cost));
   }
 
+  long acknowledged() {
+    return byServer.stream().mapToLong(Interval::done).sum();
+  }
+
   double millis(double percentile) {
-    return sum(micros).getValueAtPercentile(percentile) / 1e3;
+    return sum(byServer).millis(percentile);
   }
 
   double leaderMedianMillis() {
-    return micros.get(0).getValueAtPercentile(50) / 1e3;
+    return byServer.get(0).millis(50);
   }
 
   double followerMedianMillis() {
-    return sum(micros.subList(1, micros.size())).getValueAtPercentile(50) / 1e3;
+    return sum(byServer.subList(1, byServer.size())).millis(50);
   }
 
-  private static Histogram sum(List<Histogram> parts) {
-    Histogram sum = new Histogram(3);
-    parts.forEach(sum::add);
-    return sum;
+  private static Interval sum(List<Interval> parts) {
+    return parts.stream().reduce(Interval.of(0), Interval::plus);
   }
 
   double acknowledgedPerSecond() {
-    return acknowledged / seconds;
+    return acknowledged() / seconds;
   }
 
   double deliveredPerSecond() {
@@ -70,7 +67,7 @@ record Sample(
   }
 
   double writtenPerByte(Workload workload) {
-    return cost.bytesWritten() / Servers.COUNT / acknowledged / workload.bodyBytes();
+    return cost.bytesWritten() / Servers.COUNT / acknowledged() / workload.traffic().bodyBytes();
   }
 
   double residentMib() {

@@ -31,16 +31,16 @@ final class SustainedRun {
 
   /** Publishes slowly. These messages count towards the stored size. */
   Sample warmUp(Duration duration) throws Exception {
-    return new Load(system.servers(), Workload.SUSTAINED.atRate(WARM_UP_RATE))
-        .run(publishers, Duration.ZERO, duration);
+    return new WorkloadRun(system.servers(), Workload.SUSTAINED.atRate(WARM_UP_RATE), publishers)
+        .run(Duration.ZERO, duration);
   }
 
   Growth fill(int gigabytes) throws Exception {
     NavigableMap<Integer, Sample> steps = new TreeMap<>();
     int warmUpSteps = (int) Math.round(megabytes() / STEP_MEGABYTES);
-    Load load = new Load(system.servers(), Workload.SUSTAINED);
+    WorkloadRun load = new WorkloadRun(system.servers(), Workload.SUSTAINED, publishers);
     system.meter().lap();
-    load.start(publishers);
+    load.start();
     for (int step = warmUpSteps + 1; step <= gigabytes * 1000L / STEP_MEGABYTES; step++) {
       int end = step * STEP_MEGABYTES;
       Sample sample = load.measureUntil(() -> megabytes() >= end).withCost(system.meter().lap());

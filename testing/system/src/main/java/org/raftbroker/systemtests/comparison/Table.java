@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 
 /** Formats the results and the benchmark conditions as Markdown. */
 public final class Table {
-  private static final String BEGIN = "<!-- written by testing/compare -->\n";
-  private static final String END = "<!-- end of what testing/compare writes -->\n";
+  private static final String BEGIN = "<!-- written by ./dev compare -->\n";
+  private static final String END = "<!-- end of what ./dev compare writes -->\n";
 
   private static final List<Ratio> RATIOS =
       List.of(
@@ -117,7 +117,7 @@ public final class Table {
         Benchmark.WRITES.units * last.seconds(),
         last.seconds(),
         Trials.REPLAYED * last.seconds(),
-        Trials.INTERLEAVED * last.seconds() / Workload.MANY_SUBJECTS.subjects(),
+        Trials.INTERLEAVED * last.seconds() / Workload.MANY_SUBJECTS.traffic().subjects(),
         Trials.ARCHIVED * last.seconds(),
         missing.isEmpty() ? "" : " Not measured: " + missing + ".");
   }

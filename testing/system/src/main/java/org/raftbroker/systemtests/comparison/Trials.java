@@ -3,7 +3,6 @@ package org.raftbroker.systemtests.comparison;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.comparison.Servers.Publishing;
@@ -57,11 +56,12 @@ final class Trials {
   }
 
   private Trial publishing(Workload workload, Duration rampUp) {
-    return duration -> new Load(servers, workload).run(publishers(workload), rampUp, duration);
+    return duration ->
+        new WorkloadRun(servers, workload, publishers(workload)).run(rampUp, duration);
   }
 
   private Trial writing(Workload workload, List<Publishing> writers) {
-    return duration -> new Load(servers, workload).run(writers, RAMP_UP, duration);
+    return duration -> new WorkloadRun(servers, workload, writers).run(RAMP_UP, duration);
   }
 
   private Sample runJobs(Workload workload, Duration duration) throws Exception {
@@ -69,7 +69,7 @@ final class Trials {
       queue = new WorkQueue(servers);
     }
     List<Publishing> producers = publishers(workload).stream().map(queue::through).toList();
-    return new Load(servers, workload).run(producers, RAMP_UP, duration);
+    return new WorkloadRun(servers, workload, producers).run(RAMP_UP, duration);
   }
 
   private Backlog stored(Workload workload, int messagesPerSecond) throws Exception {
@@ -80,7 +80,7 @@ final class Trials {
 
   private Backlog backlog(Workload workload, int messagesPerSecond) {
     backlogs++;
-    String prefix = Load.SUBJECTS + "backlog-" + backlogs + ".";
+    String prefix = WorkloadRun.SUBJECTS + "backlog-" + backlogs + ".";
     return new Backlog(
         servers, prefix, workload, Math.multiplyExact(messagesPerSecond, unitSeconds));
   }
@@ -93,14 +93,7 @@ final class Trials {
           IntStream.range(0, Workload.CALLER_COUNT)
               .mapToObj(i -> callers.get(i % Servers.COUNT))
               .toList();
-      case ALL_SERVERS -> List.of(roundRobin());
+      case ALL_SERVERS -> pinned;
     };
-  }
-
-  /** Starts at server 0, which {@link Load} relies on to attribute latencies to servers. */
-  private Publishing roundRobin() {
-    AtomicInteger sent = new AtomicInteger();
-    return (subject, body, key) ->
-        pinned.get(sent.getAndIncrement() % Servers.COUNT).publish(subject, body, key);
   }
 }

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Matches published jobs with their handler calls, by a number in the body. Thread-safe. */
 final class WorkQueue {
-  private static final String PREFIX = Load.SUBJECTS + "jobs.";
+  private static final String PREFIX = WorkloadRun.SUBJECTS + "jobs.";
 
   private final AtomicLong lastNumber = new AtomicLong();
   private final Map<Long, CompletableFuture<Boolean>> pending = new ConcurrentHashMap<>();
@@ -26,7 +26,7 @@ final class WorkQueue {
       ByteBuffer.wrap(body).putLong(number);
       var unused =
           publisher
-              .publish(PREFIX + subject.substring(Load.SUBJECTS.length()), body, key)
+              .publish(PREFIX + subject.substring(WorkloadRun.SUBJECTS.length()), body, key)
               .whenComplete(
                   (response, failure) -> {
                     if (failure != null) {

@@ -1,21 +1,14 @@
 package org.raftbroker.systemtests.comparison;
 
+import org.raftbroker.bench.Traffic;
+
 /**
  * The parameters of a benchmark workload.
  *
- * @param outstanding maximum number of in-flight messages per thread
- * @param perSecond the target publish rate, regardless of response times (an open loop); 0 to
- *     publish as fast as the responses allow (a closed loop)
+ * @param subscribers the number of subscribers to the first subject
  * @param hasRandomKeys whether each message has a UUID as its idempotency key
  */
-record Workload(
-    Mode mode,
-    int outstanding,
-    int perSecond,
-    int bodyBytes,
-    int subjects,
-    int subscribers,
-    boolean hasRandomKeys) {
+record Workload(Mode mode, Traffic traffic, int subscribers, boolean hasRandomKeys) {
   private static final int SMALL = 256;
   private static final int LARGE = 16 << 10;
 
@@ -29,40 +22,45 @@ record Workload(
 
   static final Workload STEADY_1000 = steady(1000, SMALL);
   static final Workload STEADY_LARGE = steady(500, LARGE);
-  static final Workload CALLERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 24, 0, false);
+  static final Workload CALLERS = callers(24);
 
   /** Each caller has this many subjects of its own, 10,020 in total. */
-  static final Workload WRITERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 334, 0, false);
+  static final Workload WRITERS = callers(334);
 
-  static final Workload OUTSTANDING_512 = publisher(512, SMALL);
-  static final Workload OUTSTANDING_4096 = publisher(4096, SMALL);
-  static final Workload BODIES_1_KIB = publisher(4096, 1 << 10);
-  static final Workload BODIES_16_KIB = publisher(512, LARGE);
-  static final Workload SUBSCRIBERS = new Workload(Mode.PUBLISHER, 512, 0, SMALL, 1, 3, false);
-  static final Workload RANDOM_KEYS = new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1, 0, true);
-  static final Workload MANY_SUBJECTS =
-      new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
-  static final Workload SUSTAINED =
-      new Workload(Mode.PUBLISHER, 4096, 0, 1 << 10, 100_000, 0, false);
+  static final Workload OUTSTANDING_512 = publisher(512, SMALL, 1);
+  static final Workload OUTSTANDING_4096 = publisher(4096, SMALL, 1);
+  static final Workload BODIES_1_KIB = publisher(4096, 1 << 10, 1);
+  static final Workload BODIES_16_KIB = publisher(512, LARGE, 1);
+  static final Workload SUBSCRIBERS =
+      new Workload(Mode.PUBLISHER, OUTSTANDING_512.traffic, 3, false);
+  static final Workload RANDOM_KEYS =
+      new Workload(Mode.PUBLISHER, OUTSTANDING_4096.traffic, 0, true);
+  static final Workload MANY_SUBJECTS = publisher(4096, SMALL, 1000);
+  static final Workload SUSTAINED = publisher(4096, 1 << 10, 100_000);
 
   enum Mode {
     /** One thread uses {@link Servers#publisher}. */
     PUBLISHER,
     /** Each of {@link #CALLER_COUNT} threads uses a {@link Servers#caller}. */
     CALLERS,
-    /** One thread uses {@link Servers#pinnedPublisher} for each server in turn. */
+    /** One thread per server uses {@link Servers#pinnedPublisher}. */
     ALL_SERVERS
   }
 
   Workload atRate(int rate) {
-    return new Workload(mode, outstanding, rate, bodyBytes, subjects, subscribers, hasRandomKeys);
+    return new Workload(mode, traffic.atRate(rate), subscribers, hasRandomKeys);
   }
 
   private static Workload steady(int perSecond, int bodyBytes) {
-    return new Workload(Mode.ALL_SERVERS, STEADY_OUTSTANDING, perSecond, bodyBytes, 1000, 0, false);
+    Traffic traffic = new Traffic(STEADY_OUTSTANDING, perSecond, bodyBytes, 1000);
+    return new Workload(Mode.ALL_SERVERS, traffic, 0, false);
   }
 
-  private static Workload publisher(int outstanding, int bodyBytes) {
-    return new Workload(Mode.PUBLISHER, outstanding, 0, bodyBytes, 1, 0, false);
+  private static Workload callers(int subjects) {
+    return new Workload(Mode.CALLERS, new Traffic(CALLER_COUNT, 0, SMALL, subjects), 0, false);
+  }
+
+  private static Workload publisher(int outstanding, int bodyBytes, int subjects) {
+    return new Workload(Mode.PUBLISHER, new Traffic(outstanding, 0, bodyBytes, subjects), 0, false);
   }
 }

@@ -16,9 +16,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** Implements {@code testing/run}. */
+/** Implements {@code ./dev faults}. */
 @Command(
-    name = "testing/run",
+    name = "./dev faults",
     sortOptions = false,
     usageHelpWidth = 100,
     description = {

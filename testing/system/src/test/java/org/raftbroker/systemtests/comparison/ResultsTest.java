@@ -86,9 +86,9 @@ class ResultsTest {
     String page =
         """
         before
-        <!-- written by testing/compare -->
+        <!-- written by ./dev compare -->
         old
-        <!-- end of what testing/compare writes -->
+        <!-- end of what ./dev compare writes -->
         after
         """;
 

@@ -46,7 +46,7 @@ class DisasterTest {
       String storage, int nodes, String disaster) throws Exception {
     String printed =
         Shell.run(
-            "testing/run --preset disaster --storage %s --disaster-nodes %s --disaster %s"
+            "./dev faults --preset disaster --storage %s --disaster-nodes %s --disaster %s"
                 .formatted(storage, nodes, disaster));
 
     assertThat(printed).contains("recovered from " + disaster);

@@ -13,7 +13,8 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated // the JIT compilers need both CPUs
 class DefaultSettingsTest {
   /** Removes the options that make the nodes of other tests start faster. */
-  private static final String RUNNER = "env -u BROKER_JAVA_OPTS -u BROKER_NODE_WARMUP testing/run ";
+  private static final String RUNNER =
+      "env -u BROKER_JAVA_OPTS -u BROKER_NODE_WARMUP ./dev faults ";
 
   @Test
   void embeddedStorageSurvivesUpgradesAndFaults() throws Exception {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Shell;
 
-/** Runs {@code testing/run} once for each set of faults that can share a cluster. */
+/** Runs {@code ./dev faults} once for each set of faults that can share a cluster. */
 @Tag("system")
 @Tag("slow")
 @Isolated // up to 14 processes need both CPUs
@@ -19,7 +19,7 @@ class FaultInjectionTest {
   void nodeKillsWhileAClusterWithManyShardsGrows() throws Exception {
     assertThat(
             run(
-                "testing/run --preset chaos --rounds 1 --interval 2 --max-stall 20 --shards 6"
+                "./dev faults --preset chaos --rounds 1 --interval 2 --max-stall 20 --shards 6"
                     + " --faults kill,kill --operations grow --settings 'placement: {maxMoves: 4}'"))
         .contains("steps {grow=1, kill=2}");
   }
@@ -29,7 +29,7 @@ class FaultInjectionTest {
   void handlerWorkerAndLeaderFailures() throws Exception {
     assertThat(
             run(
-                "testing/run --preset soak --rounds 1 --interval 2 --shards 2 --job-rate 333"
+                "./dev faults --preset soak --rounds 1 --interval 2 --shards 2 --job-rate 333"
                     + " --workloads exactly-once,retention"
                     + " --faults fail-handlers,kill-worker,kill-worker,kill-leader"))
         .contains("steps {fail-handlers=1, kill-leader=1, kill-worker=2}");
@@ -39,7 +39,7 @@ class FaultInjectionTest {
   void powerFailuresAlsoDuringSplits() throws Exception {
     assertThat(
             run(
-                "testing/run --preset split --clusters 1 --faults power,power-during-split --max-outage 120"))
+                "./dev faults --preset split --clusters 1 --faults power,power-during-split --max-outage 120"))
         .contains("steps {power=2, power-during-split=2}");
   }
 
@@ -47,7 +47,7 @@ class FaultInjectionTest {
   void recommendedDeployment() throws Exception {
     assertThat(
             run(
-                "testing/run --preset production --rounds 1 --interval 1 --forget-after 0 --rate 2 --job-rate 5"
+                "./dev faults --preset production --rounds 1 --interval 1 --forget-after 0 --rate 2 --job-rate 5"
                     + " --faults kill,kill-cassandra,postgres-failover,cassandra-outage --operations split"))
         .contains(
             "steps {cassandra-outage=1, kill=1, kill-cassandra=1, postgres-failover=1, split=1}");

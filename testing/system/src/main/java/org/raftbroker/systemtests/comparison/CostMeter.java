@@ -9,7 +9,7 @@ import java.util.Map;
 import org.raftbroker.systemtests.Command;
 
 /** Measures the {@link Cost} of one system. Not thread-safe. */
-final class Meter {
+final class CostMeter {
   /** More than heartbeats need, but less than a compaction. */
   private static final double IDLE_CORES = 0.25;
 
@@ -26,7 +26,7 @@ final class Meter {
   private Cost total = Cost.NONE;
 
   /** Creates a meter. {@code allPids} adds the databases, proxies and the load generator. */
-  Meter(List<Long> serverPids, List<Long> allPids, Path directory) {
+  CostMeter(List<Long> serverPids, List<Long> allPids, Path directory) {
     this.serverPids = serverPids;
     this.allPids = allPids;
     this.directory = directory;
