@@ -47,9 +47,11 @@ final class TierRules {
       return;
     }
     List<EvictedRange> ranges = new ArrayList<>();
-    edits.view.evictedRanges(subject, nextId - 1, 1).stream()
-        .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(edits.nowMillis))
-        .forEach(ranges::add);
+    if (nextId > 1) { // saves a subject's first eviction two seeks
+      edits.view.evictedRanges(subject, nextId - 1, 1).stream()
+          .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(edits.nowMillis))
+          .forEach(ranges::add);
+    }
     evict.getRangesList().stream()
         .map(EvictedRange::of)
         .filter(range -> range.toId() >= nextId && range.mayExistAt(edits.nowMillis))

@@ -24,7 +24,7 @@ record TierRows(Database db) {
    */
   List<EvictedRange> ranges(long number, long fromId, int limit) {
     byte[] from = Rows.numbers(Rows.EVICTED, number, fromId);
-    Row before = db.last(Rows.numbers(Rows.EVICTED, number, 0), from);
+    Row before = fromId <= 1 ? null : db.last(Rows.numbers(Rows.EVICTED, number, 0), from);
     return db.list(
         db.rows,
         before == null ? from : before.key(),
