@@ -32,8 +32,11 @@ final class Batches {
   /** The default of {@code batch_size_warn_threshold}, which applies to several partitions. */
   private static final int MAX_SHARED_BYTES = 5 * 1024;
 
-  /** What Cassandra counts for a row's timestamps and TTLs, in addition to its values. */
-  private static final int ROW_BYTES = 160;
+  /** The most that Cassandra counts for a row's timestamps and TTLs, in addition to its frame. */
+  private static final int ROW_BYTES = 220;
+
+  /** The most that Cassandra counts for a header's lengths, in addition to the frame. */
+  private static final int HEADER_BYTES = 8;
 
   private Batches() {}
 
@@ -48,7 +51,7 @@ final class Batches {
     List<List<StoredMessage>> batches = new ArrayList<>();
     Map<Set<?>, SharedBatch> lastByReplicas = new HashMap<>();
     for (List<StoredMessage> partition : partitions) {
-      long bytes = partition.stream().mapToLong(message -> ROW_BYTES + inlineBytes(message)).sum();
+      long bytes = partition.stream().mapToLong(Batches::countedBytes).sum();
       Set<?> nodes = bytes <= MAX_SHARED_BYTES ? replicas.apply(partition.get(0)) : Set.of();
       if (nodes.isEmpty()) {
         split(partition, batches);
@@ -78,6 +81,12 @@ final class Batches {
       bytes += next;
     }
     batches.add(partition.subList(from, partition.size()));
+  }
+
+  /** Returns an upper bound on the size that Cassandra compares with its warning threshold. */
+  private static int countedBytes(StoredMessage message) {
+    int headers = MessageFrame.headers(message.frame()).size();
+    return ROW_BYTES + HEADER_BYTES * headers + inlineBytes(message);
   }
 
   /** Excludes the body of a large message, which is written in parts. */

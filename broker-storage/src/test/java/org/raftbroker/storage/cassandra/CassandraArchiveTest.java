@@ -1,5 +1,6 @@
 package org.raftbroker.storage.cassandra;
 
+import static java.util.stream.Collectors.toMap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.cassandra.Messages.NEVER;
@@ -95,6 +96,28 @@ final class CassandraArchiveTest {
     assertThat(written)
         .allSatisfy(
             one -> assertSame(read(one.subject(), 1, one.id(), ALL), List.of(one), one.id()));
+  }
+
+  /** Regression test: with TTLs or headers, nearly every shared batch caused a warning. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 20, 100})
+  void sharedBatchesCauseNoWarning(int headerCount, CassandraServer server) {
+    Map<String, String> headers =
+        IntStream.range(0, headerCount).boxed().collect(toMap(String::valueOf, n -> ""));
+    long now = System.currentTimeMillis();
+    List<StoredMessage> written = new ArrayList<>();
+    for (int n = 0; n < 2_000; n++) {
+      var subject = new Subject("quiet." + headerCount + "." + n);
+      ByteString body = ByteString.copyFrom(new byte[n / 2]);
+      var delayed = new NewMessage(subject, body, 0, headers, null, NewMessage.ANY_HEAD, 500);
+      written.add(message(delayed, 1, now, now + 3_600_000));
+    }
+
+    write(written);
+
+    assertThat(server.logFile())
+        .content()
+        .doesNotContain("exceeding specified threshold", "Unlogged batch covering");
   }
 
   @Test

@@ -61,6 +61,13 @@ final class CassandraServer implements AutoCloseable {
     return directory.resolve("ca.crt");
   }
 
+  /** Returns the server's log. Skips the test if the server is a container. */
+  Path logFile() {
+    Path log = directory.resolve("cassandra.log");
+    assumeTrue(Files.exists(log), "skipped: the log needs Cassandra as a process");
+    return log;
+  }
+
   /** Returns a configuration with a new keyspace. */
   CassandraConfig config() {
     return config("test_" + keyspaces.incrementAndGet(), LOGIN, Duration.ofSeconds(10));
