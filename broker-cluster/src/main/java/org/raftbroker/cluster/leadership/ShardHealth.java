@@ -94,7 +94,7 @@ public record ShardHealth(
         Reason.DISK_FULL,
         String.format(
             "the disk on node %s has reached its reserve (disk.reserveBytes): it has %s bytes free, and publishing resumes automatically once %s bytes are free; purge, delete or"
-                + " limit subjects (\"brokerctl subjects\"), or enlarge the disks",
+                + " limit subjects (\"brokerctl subjects\"), or enlarge the disks; with the database tier, only archived messages can be freed",
             memberId, disk.freeBytes(), Health.resumeBytes(disk.reserveBytes())));
   }
 
