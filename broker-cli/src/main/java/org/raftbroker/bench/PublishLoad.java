@@ -15,9 +15,7 @@ public final class PublishLoad implements Load {
 
   /** Publishes one message. The future completes when the system has acknowledged it. */
   public interface Publishing {
-    /**
-     * @param subject the subject's number, from 0
-     */
+    /** Publishes to the subject with the given number, counted from 0. */
     CompletableFuture<?> publish(int subject, byte[] body) throws Exception;
   }
 
