@@ -220,7 +220,7 @@ final class PlantedBugsTest {
         "broker-raft/src/main/java/org/raftbroker/raft/apply/SplitRules",
         "groups.counts(group).backlog -= state.backlog(cursor);",
         "",
-        "work is not finished",
+        "not the sums over its subjects",
         1),
     A_LOST_ROW_COUNTS_AS_EXPIRED(
         "broker-raft/src/main/java/org/raftbroker/raft/ArchiveReads",
@@ -257,7 +257,7 @@ final class PlantedBugsTest {
         "id < newId && cursor.unsettled(id) != null",
         "false",
         "neither new, taken nor returned",
-        1),
+        2),
     A_LEASED_MESSAGE_IS_FREE(
         DISPATCH + "Leases",
         "leases.forEach(lease -> queue.take(lease.getId()));",
@@ -267,7 +267,7 @@ final class PlantedBugsTest {
     SETTLED_SUBJECTS_STAY_PENDING(
         STEP_RULES, "groups.unschedule(group, subject);", "", "pending work without a backlog", 1),
     A_RESUMED_TIMER_STAYS(
-        STEP_RULES, "timers.remove(cursor, timer);", "", "is open and deferred", 1),
+        STEP_RULES, "timers.remove(cursor, timer);", "", "is open and deferred", 3),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;
