@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,8 @@ final class Engine
   /** A heap budget so small that 1,000 subjects exceed each group's memory limits. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
+  private static final Executor INLINE = Runnable::run;
+
   private static final long LEADERLESS_MILLIS = 5_000;
 
   final SimulatedProcess process;
@@ -76,14 +79,16 @@ final class Engine
     this.node = node;
     this.process = node.process();
     Scheduler scheduler = process.main;
+    Scheduler timer = scheduler.fork("commit-timer", 1);
+    Scheduler diskReads = scheduler.fork("disk-reads", 2);
     var shared =
         new ReplicatedShard.Context(
             node.id,
             GroupCommitConfig.DEFAULT,
             this,
             this,
-            scheduler.fork("commit-timer", 1),
-            scheduler.fork("disk-reads", 2),
+            timer,
+            read -> (cluster.world.isTaskBlocking ? INLINE : diskReads).execute(read),
             node::millis,
             LEADERLESS_MILLIS,
             cluster.tier == null ? null : cluster.tier.forShards(),

@@ -22,6 +22,12 @@ final class SimulationTest {
     simulate(Plane.CONTROL, 4);
   }
 
+  /** Regression test: the scan waited for the archive, which stopped the simulation for good. */
+  @Test
+  void patternScanReadsTheArchive() {
+    assertThat(Simulate.failures(Simulate.run(Plane.DATA, 1020, 1020))).isEmpty();
+  }
+
   @Tag("slow")
   @ParameterizedTest
   @EnumSource
