@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerProcess {
   private static final Duration POLL = Duration.ofMillis(50);
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
+  /** Prometheus' default. Unlike a probe, a scrape must outlast a full garbage collection. */
+  private static final Duration SCRAPE_TIMEOUT = Duration.ofSeconds(10);
+
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(20);
 
   private final NodePlace place;
@@ -160,6 +163,7 @@ public final class BrokerProcess {
   public String httpBody(String path) {
     try {
       HttpURLConnection connection = connect(path);
+      connection.setReadTimeout((int) SCRAPE_TIMEOUT.toMillis());
       try (var body = connection.getInputStream()) {
         return new String(body.readAllBytes(), StandardCharsets.UTF_8);
       }
