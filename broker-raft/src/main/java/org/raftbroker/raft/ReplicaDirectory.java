@@ -6,6 +6,7 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Reason;
 
 /**
  * This node's view of replica locations and of the feature level that the replicas support.
@@ -25,6 +26,16 @@ public interface ReplicaDirectory {
    */
   default @Nullable BrokerException rejection(int level) {
     return null;
+  }
+
+  /**
+   * Returns whether the cluster still operates below a feature level, because its upgrade has not
+   * been finalized completely. A new or restored cluster has no earlier level to operate at.
+   */
+  default boolean awaitsUpgradeTo(int level) {
+    BrokerException tooNew = rejection(level);
+    return tooNew != null
+        && (tooNew.reason() == Reason.LEVEL_TOO_LOW || rejection(FeatureLevel.FIRST + 1) == null);
   }
 
   /**

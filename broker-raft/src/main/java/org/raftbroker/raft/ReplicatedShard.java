@@ -162,17 +162,20 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
+  public boolean awaitsUpgradeTo(int level) {
+    return shared.directory.awaitsUpgradeTo(level);
+  }
+
+  @Override
   public void requireSupport(NewMessage message) {
-    boolean needsLevel = message.minLevel() == FeatureLevel.STREAMS;
-    // A condition works at any level, but waits while the level is being raised. After a restore,
+    // A condition works at any level, but a restored cluster must first regain its level, because
     // the earlier rule would accept the ID of a lost message.
-    if ((!needsLevel && message.expectedLastId() <= 0)
-        || reader.ifServed(store -> store.level() >= FeatureLevel.STREAMS).orElse(false)) {
-      return;
-    }
-    BrokerException tooNew = shared.directory.rejection(FeatureLevel.STREAMS);
-    if (tooNew != null && (needsLevel || tooNew.reason() != Reason.LEVEL_TOO_LOW)) {
-      throw tooNew;
+    boolean needsLevel =
+        message.minLevel() == FeatureLevel.STREAMS
+            || (message.expectedLastId() > 0 && !awaitsUpgradeTo(FeatureLevel.STREAMS));
+    if (needsLevel
+        && !reader.ifServed(store -> store.level() >= FeatureLevel.STREAMS).orElse(false)) {
+      requireLevel(FeatureLevel.STREAMS);
     }
   }
 

@@ -40,6 +40,9 @@ public interface Shard {
    */
   void requireLevel(int level);
 
+  /** See {@link ReplicaDirectory#awaitsUpgradeTo}. */
+  boolean awaitsUpgradeTo(int level);
+
   /**
    * Verifies that the shard's feature level supports a message. Call it before {@link #publish}.
    *

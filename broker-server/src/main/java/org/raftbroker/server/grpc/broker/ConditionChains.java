@@ -5,11 +5,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Function;
-import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
-import org.raftbroker.message.Reason;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.grpc.call.WireFormat;
@@ -56,11 +54,6 @@ final class ConditionChains implements Function<PublishRequest, NewMessage> {
 
   /** Until an upgrade is finalized, each message is judged separately, as in release 1.3. */
   private boolean isLevelTooLow(NewMessage message) {
-    try {
-      shards.of(message.subject()).requireLevel(FeatureLevel.STREAMS);
-      return false;
-    } catch (BrokerException refused) {
-      return refused.reason() == Reason.LEVEL_TOO_LOW;
-    }
+    return shards.of(message.subject()).awaitsUpgradeTo(FeatureLevel.STREAMS);
   }
 }

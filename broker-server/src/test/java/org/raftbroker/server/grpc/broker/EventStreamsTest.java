@@ -144,8 +144,9 @@ final class EventStreamsTest {
         };
   }
 
+  /** Regression test: conditions failed for as long as a database outage held up the upgrade. */
   @Test
-  void onlyAppendsNeedTheUpgradeButConditionsWaitWhileItRuns(@TempDir Path directory) {
+  void conditionsWorkDuringAnUpgradeButWaitAfterARestore(@TempDir Path directory) {
     node.replicas.forEach(
         shard ->
             shard.startEmpty(directory.resolve("" + shard.shard.number()), FeatureLevel.RECOVERY));
@@ -154,8 +155,13 @@ final class EventStreamsTest {
     assertThat(Rejection.of(() -> publish(append("a", "b"))).reason()).isEqualTo("LEVEL_TOO_LOW");
     assertThat(batch(append("a", "b"), single(0), single(1))).containsExactly(0L, 1L, 2L);
 
-    rejectLevel(new BrokerException(Reason.REPLICA_UNAVAILABLE, "the level is being raised"));
-    assertThat(batch(single(2), single(0).clearExpectedLastId())).containsExactly(0L, 0L);
+    var raising = new BrokerException(Reason.REPLICA_UNAVAILABLE, "the level is being raised");
+    rejectLevel(raising);
+    assertThat(batch(single(2), single(3))).containsExactly(3L, 4L);
+
+    node.replicas.forEach(
+        restored -> restored.levelRejections.put(FeatureLevel.FIRST + 1, raising));
+    assertThat(batch(single(4), single(0).clearExpectedLastId())).containsExactly(0L, 0L);
   }
 
   @Test
