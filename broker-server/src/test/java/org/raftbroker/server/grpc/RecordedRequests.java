@@ -12,6 +12,7 @@ import org.raftbroker.server.grpc.call.RequestObserver;
 public final class RecordedRequests implements RequestObserver {
   public final AtomicInteger published = new AtomicInteger();
   public final AtomicLong publishedBytes = new AtomicLong();
+  public final AtomicLong lastPublishNanos = new AtomicLong();
   public final AtomicInteger throttled = new AtomicInteger();
   public final AtomicInteger fetched = new AtomicInteger();
   public final List<Failed> errors = Collections.synchronizedList(new ArrayList<>());
@@ -20,6 +21,7 @@ public final class RecordedRequests implements RequestObserver {
 
   @Override
   public void onPublished(int messages, long bodyBytes, long nanos) {
+    lastPublishNanos.set(nanos);
     published.addAndGet(messages);
     publishedBytes.addAndGet(bodyBytes);
   }

@@ -274,6 +274,7 @@ public record UnaryHandler<Q, A>(
         throttled.ticket.cancel();
         throttled.releaseMemory.run();
         throttled = null;
+        arrivedNanos = System.nanoTime(); // waiting for a rate limit is not the node's latency
       }
     }
 

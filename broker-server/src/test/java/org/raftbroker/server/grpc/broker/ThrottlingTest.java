@@ -262,6 +262,17 @@ final class ThrottlingTest {
     assertThat(System.nanoTime() - began).isGreaterThan(TimeUnit.SECONDS.toNanos(2));
   }
 
+  /** Regression test: one throttled client could trigger the alert for slow publishes. */
+  @Test
+  void publishLatencyExcludesTheWaitForALimit() {
+    var broker = BrokerGrpc.newBlockingStub(proxied("a", "0", "1000")).withDeadlineAfter(TIMEOUT);
+
+    assertThat(broker.publish(message("orders", 3_000)).getId()).isOne();
+
+    Awaitility.await().atMost(TIMEOUT).until(() -> node.requests.published.get() == 1);
+    assertThat(node.requests.lastPublishNanos).hasValueLessThan(TimeUnit.SECONDS.toNanos(2));
+  }
+
   @Test
   void invalidFrameEndsTheStreamAfterTheThrottledMessages() throws Exception {
     var requests = open(proxied("a", "100", "0"), "unordered");
