@@ -105,6 +105,14 @@ class StarterTest {
     }
   }
 
+  /** Regression test: every call failed if the token's placeholder was empty. */
+  @Test
+  void emptyTokenMeansNoToken() throws Exception {
+    try (var context = start(News.class, "--raftbroker.token=", "--raftbroker.timeout=10s")) {
+      assertThat(context.getBean(BrokerTemplate.class).publish("tokenless", 1).get()).isOne();
+    }
+  }
+
   @Test
   void startsOnDemandAndUsesAnExistingGroup() throws Exception {
     try (var context =
