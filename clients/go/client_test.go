@@ -218,3 +218,20 @@ func TestTruncatedResponseIsAnOutage(t *testing.T) {
 		t.Error("isOutage() = false")
 	}
 }
+
+// Regression test: only the retried frame of a rejected subject timed out.
+func TestThrottlingPostponesASubjectUnlessItsRetryHasFailed(t *testing.T) {
+	outbox, later := newOutbox(), time.Now()
+	messages := []*Pending{{subject: "a", retryFailed: true}, {subject: "a"}, {subject: "b"}}
+	for _, message := range messages {
+		outbox.add(message)
+	}
+
+	outbox.postpone(later)
+
+	for i, want := range []time.Time{{}, {}, later} {
+		if got := messages[i].giveUpAt; !got.Equal(want) {
+			t.Errorf("message %d gives up at %v, want %v", i, got, want)
+		}
+	}
+}

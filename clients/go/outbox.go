@@ -121,10 +121,16 @@ func (o *outbox) shed(by time.Time, node string) {
 	}
 }
 
-// postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines.
+// postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines, and
+// so does a subject with a failed retry, which waits for something else.
 func (o *outbox) postpone(giveUpAt time.Time) {
+	failing := map[string]bool{}
 	for element := o.pending.Front(); element != nil; element = element.Next() {
-		if message := element.Value.(*Pending); !message.isBorrowed && !message.retryFailed {
+		message := element.Value.(*Pending)
+		if message.retryFailed {
+			failing[message.subject] = true
+		}
+		if !message.isBorrowed && !failing[message.subject] {
 			message.giveUpAt = giveUpAt
 		}
 	}

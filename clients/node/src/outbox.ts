@@ -153,10 +153,19 @@ export class Outbox {
     this.pending.forEach((message) => this.finish(message, failure));
   }
 
-  /** Moves the deadline of the messages that only wait for a rate limit. */
+  /**
+   * Moves the deadline of the messages that only wait for a rate limit. A subject with a failed retry
+   * waits for something else.
+   */
   postpone(giveUpAt: number): void {
+    const failing = new Set<string>();
     for (const message of this.pending) {
-      message.giveUpAt = this.holdsCalls || message.retryFailed ? message.giveUpAt : giveUpAt;
+      if (message.retryFailed) {
+        failing.add(message.subject);
+      }
+      if (!this.holdsCalls && !failing.has(message.subject)) {
+        message.giveUpAt = giveUpAt;
+      }
     }
   }
 

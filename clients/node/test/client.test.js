@@ -11,6 +11,7 @@ import { Batches } from "../dist/batches.js";
 import { Settlement_Action as Action, Broker } from "../dist/contract/broker_pb.js";
 import { Client, Code } from "../dist/index.js";
 import { isBeyond } from "../dist/message.js";
+import { Outbox } from "../dist/outbox.js";
 import { Requests } from "../dist/requests.js";
 
 const NOBODY = ["127.0.0.1:1"];
@@ -172,4 +173,18 @@ test("keys continue their sequence unless the clock jumps", (t) => {
 
   const firstUses = prefixes.map((prefix) => prefixes.indexOf(prefix));
   assert.deepEqual(firstUses, [0, 0, 0, 3, 4]);
+});
+
+// Regression test: only the retried frame of a rejected subject timed out.
+test("throttling postpones a subject unless its retry has failed", () => {
+  const outbox = new Outbox();
+  const messages = ["a", "a", "b"].map((subject) => outbox.add({ subject }, 0, 1, () => {}));
+  messages[0].retryFailed = true;
+
+  outbox.postpone(2);
+
+  assert.deepEqual(
+    messages.map((message) => message.giveUpAt),
+    [1, 1, 2],
+  );
 });

@@ -141,9 +141,11 @@ class Outbox:
             self.finish(message, failure)
 
     def postpone(self, give_up_at: float) -> None:
-        """Moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines."""
+        """Moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines, and so
+        does a subject with a failed retry, which waits for something else."""
+        failing = {message.subject for message in self.pending if message.retry_failed}
         for message in self.pending:
-            if message.receipt and not message.retry_failed:
+            if message.receipt and message.subject not in failing:
                 message.give_up_at = give_up_at
 
     def expire(self, now: float, node: str) -> None:

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextvars import ContextVar
 from pathlib import Path
 from types import SimpleNamespace
@@ -16,6 +16,8 @@ import pytest
 from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSettings, Start, Tls
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServicer_to_server
+from raftbroker.failures import Receipt
+from raftbroker.outbox import Outbox, Pending
 from raftbroker.requests import Requests
 
 NOBODY = ["127.0.0.1:1"]
@@ -260,3 +262,16 @@ def test_call_fails_while_a_key_file_is_being_replaced(tmp_path: Path) -> None:
 
         with pytest.raises(BrokerError, match="not a complete PEM file"):
             client.fetch("a", 1)
+
+
+def test_throttling_postpones_a_subject_unless_its_retry_has_failed() -> None:
+    """Regression test: only the retried frame of a rejected subject timed out."""
+    outbox = Outbox(lambda *_: None)
+    messages = [Pending(None, subject, order, 0, 1, Future(), Receipt()) for order, subject in enumerate("aab")]
+    for message in messages:
+        outbox.add(message)
+    messages[0].retry_failed = True
+
+    outbox.postpone(2)
+
+    assert [message.give_up_at for message in messages] == [1, 1, 2]

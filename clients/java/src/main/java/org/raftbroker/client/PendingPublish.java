@@ -65,11 +65,8 @@ final class PendingPublish {
     return nanos - startNanos >= times.timeout().toNanos() / STALLED_FRACTION;
   }
 
-  /** Restarts the timeout, unless a retry of the message has failed too. */
-  void onThrottled(long nowNanos) {
-    if (rejections <= 1) {
-      startNanos = nowNanos;
-    }
+  void restartTimeout(long nowNanos) {
+    startNanos = nowNanos;
   }
 
   /** Returns how long a node may delay a call, which keeps a tenth of its time for the response. */

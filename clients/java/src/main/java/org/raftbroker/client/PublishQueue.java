@@ -168,6 +168,21 @@ final class PublishQueue {
     }
   }
 
+  /**
+   * Restarts the timeouts of the messages that only wait for a rate limit. A subject with a failed
+   * retry waits for something else.
+   */
+  void postpone(long nowNanos) {
+    Set<String> failing =
+        all()
+            .filter(message -> message.rejections > 1 && !message.id.isDone())
+            .map(PendingPublish::subject)
+            .collect(toSet());
+    all()
+        .filter(message -> !failing.contains(message.subject()))
+        .forEach(message -> message.restartTimeout(nowNanos));
+  }
+
   /** Holds a rejected message, and the later messages of its subject, until the given time. */
   void pause(PendingPublish rejected, long untilNanos) {
     BrokerClientException why = Objects.requireNonNull(rejected.lastRejection);

@@ -149,7 +149,7 @@ final class PublishStream {
     from.isAccepted = true;
     if (response.getThrottled() && waitsWhileThrottled) {
       throttledNanos = now;
-      queue.all().forEach(message -> message.onThrottled(now));
+      queue.postpone(now);
     }
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
     BrokerClientException rejection = null;

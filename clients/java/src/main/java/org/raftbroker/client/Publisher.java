@@ -192,7 +192,8 @@ public final class Publisher implements AutoCloseable {
   }
 
   /**
-   * Stops accepting messages and waits for in-flight messages, up to the client's timeout.
+   * Stops accepting messages and waits for in-flight messages, up to the client's timeout. The
+   * timeout does not run while a rate limit delays the messages.
    *
    * @throws BrokerClientException if there are unread failures, as in {@link #flush}
    */

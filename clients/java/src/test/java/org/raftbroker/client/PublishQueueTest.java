@@ -453,6 +453,27 @@ final class PublishQueueTest {
     assertThat(other.id).isNotDone();
   }
 
+  /** Regression test: only the retried frame of a rejected subject timed out. */
+  @Test
+  void throttlingPostponesASubjectUnlessItsRetryHasFailed() {
+    add("a");
+    send();
+    reject(1, 0);
+    PendingPublish behind = add("a");
+    long minute = Duration.ofMinutes(1).toNanos();
+
+    queue.postpone(minute);
+    assertThat(behind.isLateAt(minute)).isFalse();
+
+    queue.resume(0);
+    assertThat(send()).containsExactly("resume a", "a1", "a2");
+    reject(2, 0);
+    PendingPublish other = add("b");
+    queue.postpone(2 * minute);
+    assertThat(behind.isLateAt(2 * minute)).isTrue();
+    assertThat(other.isLateAt(2 * minute)).isFalse();
+  }
+
   private void cut() {
     queue.onBroken(error(Code.UNAVAILABLE, "", "RST_STREAM"), true);
     queue.rewind();
