@@ -35,7 +35,8 @@ class Manifests:
         self.files = {"broker.yaml": template["metadata"]["annotations"]["raftbroker.org/broker.yaml"]}
         if self.envoy:
             for source in named("envoy", self.pod["volumes"])["projected"]["sources"]:
-                self.files |= self.one("ConfigMap", source["configMap"]["name"])["data"]
+                if "configMap" in source:  # the other sources are replacements from envoy.files
+                    self.files |= self.one("ConfigMap", source["configMap"]["name"])["data"]
             self.files["front.yaml"] = (ROOT / "deploy/helm/envoy/front.yaml").read_text()
 
     def all(self, kind):

@@ -80,12 +80,12 @@ def test_front_proxy_matches_sidecar(with_envoy):
 def test_rate_limits_match_api(with_envoy):
     limits = resource(with_envoy.files["limits.yaml"], "TypedExtensionConfig")["typed_config"]
     api = (ROOT / "proto/src/main/proto/broker.proto").read_text()
-    unary = re.findall(r"^ +rpc (\w+)\(\w+\) returns \(\w+\)", api, re.MULTILINE)
+    methods = re.findall(r"^ +rpc (\w+)\(", api, re.MULTILINE)
     kinds = [rule["actions"][0]["header_value_match"] for rule in limits["rate_limits"]]
     assert {d["entries"][0]["value"] for d in limits["descriptors"]} == {kind["descriptor_value"] for kind in kinds}
-    # The low limit for other calls suits only streams.
+    # The limit for other calls is too low for any of these methods.
     patterns = {header["string_match"]["safe_regex"]["regex"] for kind in kinds for header in kind["headers"]}
-    assert sorted(name for pattern in patterns for name in re.findall(r"[(|](\w+)", pattern)) == sorted(unary)
+    assert sorted(name for pattern in patterns for name in re.findall(r"[(|](\w+)", pattern)) == sorted(methods)
 
 
 def test_limits_precede_filters_that_parse(with_envoy):
@@ -99,6 +99,16 @@ def test_chart_sets_publish_rate_without_restart():
     assert yaml.safe_load(default.files["publish-rate.yaml"]) == yaml.safe_load(shipped)
     assert re.findall(r'value: "(.*)"', changed.files["publish-rate.yaml"]) == ["2000000", "1GiB"]
     assert changed.stateful_set == default.stateful_set
+
+
+def test_chart_rejects_a_listener_without_the_publish_rate():
+    """Regression test: after an upgrade, a customized file of release 1.3 silently ignored the rate."""
+    shipped = (ROOT / "deploy/helm/envoy/clients.yaml").read_text()
+    current, outdated = ({"files": {"clients.yaml": text}} for text in (shipped, shipped.replace("publish-rate", "other")))
+    chart(yaml.safe_dump({"envoy": current}))
+    chart(yaml.safe_dump({"envoy": outdated | {"publishRate": {"messagesPerSecond": 0, "bytesPerSecond": 0}}}))
+    with pytest.raises(AssertionError, match="lacks the publish-rate filter"):
+        chart(yaml.safe_dump({"envoy": outdated}))
 
 
 def test_known_json_fields_match_api(with_envoy):

@@ -276,12 +276,18 @@ resources:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
                     default_source_code:
                       inline_string: |
+                        -- The node's limit, less the headers that the router adds. HTTP/2 counts 32 extra bytes per header.
+                        local MAX_HEADER_BYTES = 15 * 1024
+
                         function envoy_on_request(call)
                           local info = call:streamInfo()
                           local tls = info:downstreamSslConnection()
-                          if tls and tls:peerCertificatePresented() then
-                            info:dynamicMetadata():set("raftbroker", "chain", tls:urlEncodedPemEncodedPeerCertificateChain())
-                          end
+                          if not (tls and tls:peerCertificatePresented()) then return end
+                          -- A client can append any certificates to its chain, so forward only those that fit.
+                          local room = MAX_HEADER_BYTES
+                          for name, value in pairs(call:headers()) do room = room - #name - #value - 32 end
+                          local chain = tls:urlEncodedPemEncodedPeerCertificateChain():sub(1, math.max(room, 0)):match("^.*END%%20CERTIFICATE%-%-%-%-%-")
+                          info:dynamicMetadata():set("raftbroker", "chain", chain or tls:urlEncodedPemEncodedPeerCertificate())
                         end
                 - name: envoy.filters.http.router
                   typed_config:

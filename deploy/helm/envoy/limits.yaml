@@ -31,12 +31,17 @@ resources:
           token_bucket: &publish {tokens_per_fill: 12000, fill_interval: 1s, max_tokens: 12000}
         - entries: [{key: kind, value: publish}, &no-certificate {key: certificate, value: none}, &address {key: masked_remote_address}]
           token_bucket: *publish
-        - entries: [{key: kind, value: read}, *certificate]
-          token_bucket: &read {tokens_per_fill: 7000, fill_interval: 1s, max_tokens: 14000}
-        - entries: [{key: kind, value: read}, *no-certificate, *address]
+        # The next two limits apply to each method separately, so that a flood of reads cannot block settlements or publishes.
+        - entries: [{key: kind, value: read}, &method {key: method}, *certificate]
+          token_bucket: &read {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}
+        - entries: [{key: kind, value: read}, *method, *no-certificate, *address]
           token_bucket: *read
-        # New streams, administration, health, reflection and unknown methods. The burst lets a client reopen all its
-        # streams after it has lost its connection.
+        # The burst lets a client reopen all its streams after it has lost its connection.
+        - entries: [{key: kind, value: stream}, *method, *certificate]
+          token_bucket: &stream {tokens_per_fill: 500, fill_interval: 1s, max_tokens: 3500}
+        - entries: [{key: kind, value: stream}, *method, *no-certificate, *address]
+          token_bucket: *stream
+        # Administration, health, reflection and unknown methods.
         - entries: [{key: kind, value: other}, *certificate]
           token_bucket: &other {tokens_per_fill: 500, fill_interval: 1s, max_tokens: 3500}
         - entries: [{key: kind, value: other}, *no-certificate, *address]
@@ -70,8 +75,20 @@ resources:
                 headers:
                   - name: ":path"
                     string_match: &read-methods {safe_regex: {regex: /broker\.Broker/(Pull|Settle|Fetch)}}
+            - &by-method {request_headers: {header_name: ":path", descriptor_key: method}}
             - *by-certificate
-        - actions: [*is-read, *without-certificate, *by-address]
+        - actions: [*is-read, *by-method, *without-certificate, *by-address]
+        - actions:
+            - &is-stream
+              header_value_match:
+                descriptor_key: kind
+                descriptor_value: stream
+                headers:
+                  - name: ":path"
+                    string_match: &stream-methods {safe_regex: {regex: /broker\.Broker/(PublishStream|Subscribe|SubscribeBatches|Consume|Receive)}}
+            - *by-method
+            - *by-certificate
+        - actions: [*is-stream, *by-method, *without-certificate, *by-address]
         - actions:
             - &is-other
               header_value_match:
@@ -80,5 +97,6 @@ resources:
                 headers:
                   - {name: ":path", string_match: *publish-methods, invert_match: true}
                   - {name: ":path", string_match: *read-methods, invert_match: true}
+                  - {name: ":path", string_match: *stream-methods, invert_match: true}
             - *by-certificate
         - actions: [*is-other, *without-certificate, *by-address]

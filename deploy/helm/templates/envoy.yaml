@@ -1,6 +1,10 @@
 {{- if .Values.envoy.enabled }}
 {{- $files := include "raftbroker.envoyFiles" . | fromYaml }}
+{{- $listener := get .Values.envoy.files "clients.yaml" }}
 {{- range $unit, $value := .Values.envoy.publishRate }}
+{{- if and $listener (not (contains "/etc/envoy/publish-rate.yaml" $listener)) (ne (toString $value) "0") }}
+{{- fail "the clients.yaml in envoy.files lacks the publish-rate filter, so envoy.publishRate would have no effect; apply your changes to this chart's envoy/clients.yaml, or set both rates to 0" }}
+{{- end }}
 {{- /* Helm would print a large number with an exponent. */}}
 {{- $text := kindIs "string" $value | ternary $value (int64 $value) | quote }}
 {{- $header := printf `(raftbroker-%s, value: )"\w+"` (kebabcase $unit) }}

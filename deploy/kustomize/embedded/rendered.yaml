@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/envoy: a81029960473bc607fb9c5dfd13af22b78ff52f4c4ee25ca17576a6ca49d7457
+        checksum/envoy: d78c7f3f0210480c63182a9f5bad7d3321fa31df314f5a4e6f8650896da32196
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:

@@ -38,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
@@ -59,6 +60,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.proto.PullRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
@@ -500,6 +502,35 @@ class EnvoyTest {
               .broker(TIMEOUT)
               .fetch(FetchRequest.newBuilder().setSubject("envoy.limits").setId(1).build());
       assertThat(fetched.getBody().toStringUtf8()).isEqualTo("within the limit");
+    }
+  }
+
+  /** Regression test: many reads kept a client from settling jobs and from publishing. */
+  @Test
+  void methodsOfOneKindHaveSeparateLimits(LocalCluster cluster) {
+    String once = "{tokens_per_fill: 1, fill_interval: 3600s, max_tokens: 1}";
+    Map<String, String> changes =
+        Map.of(
+            "&read {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}", "&read " + once,
+            "&stream {tokens_per_fill: 500, fill_interval: 1s, max_tokens: 3500}",
+                "&stream " + once);
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, changes);
+        NodeClient alice = envoy.clientWithCertificate("alice");
+        NodeClient bob = envoy.clientAt("127.0.0.2")) {
+      for (NodeClient client : List.of(alice, bob)) {
+        var broker = client.broker(TIMEOUT);
+        List<Supplier<?>> invalidCalls =
+            List.of(
+                () -> broker.fetch(FetchRequest.getDefaultInstance()),
+                () -> broker.pull(PullRequest.getDefaultInstance()),
+                () -> broker.subscribe(SubscribeRequest.getDefaultInstance()).next(),
+                () -> broker.subscribeBatches(SubscribeRequest.getDefaultInstance()).next());
+
+        for (Supplier<?> call : invalidCalls) {
+          assertThat(Rejection.of(call).reason()).isNotEqualTo("RATE_LIMITED");
+          assertThat(Rejection.of(call).reason()).isEqualTo("RATE_LIMITED");
+        }
+      }
     }
   }
 

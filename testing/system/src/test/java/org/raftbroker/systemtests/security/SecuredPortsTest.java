@@ -26,6 +26,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -383,7 +384,26 @@ class SecuredPortsTest {
                     cluster.client(address, null, forwarding(shop)), BrokerGrpc.getPublishMethod()))
             .isEqualTo(Status.Code.UNAUTHENTICATED);
       }
+      // Regression test: the chain exceeded the node's header limit, on a shared connection.
+      NodeClient padding = cluster.client(envoy.uri("").getAuthority(), padded(shop), Map.of());
+      assertThat(padding.publish("proxied.a", "a")).isPositive();
     }
+  }
+
+  /** Appends certificates to a chain. A key store requires only that their names link. */
+  private static X509Bundle padded(X509Bundle client) throws Exception {
+    X509Certificate root = client.getRootCertificate();
+    List<X509Certificate> chain = new ArrayList<>(List.of(client.getCertificatePathWithRoot()));
+    while (chain.size() < 40) {
+      chain.add(
+          new CertificateBuilder()
+              .subject(root.getSubjectX500Principal())
+              .setIsCertificateAuthority(true)
+              .buildSelfSigned()
+              .getCertificate());
+    }
+    return X509Bundle.fromCertificatePath(
+        chain.toArray(X509Certificate[]::new), root, client.getKeyPair());
   }
 
   @Test
