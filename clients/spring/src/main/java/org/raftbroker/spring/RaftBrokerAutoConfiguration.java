@@ -52,7 +52,7 @@ public final class RaftBrokerAutoConfiguration {
     }
     String token = properties.token();
     Path tokenFile = properties.tokenFile();
-    if (token != null && !token.isBlank()) { // a placeholder such as ${TOKEN:} may be empty
+    if (token != null) {
       client.token(() -> token);
     } else if (tokenFile != null) {
       var unused = read(tokenFile); // fail at startup if the path is wrong

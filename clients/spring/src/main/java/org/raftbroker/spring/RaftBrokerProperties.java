@@ -29,6 +29,9 @@ public record RaftBrokerProperties(
    * Rejects a configuration that sets both a token and a token file, or uses a token without TLS.
    */
   public RaftBrokerProperties {
+    if (token != null && token.isBlank()) {
+      token = null; // a placeholder such as ${TOKEN:} may be empty
+    }
     if (token != null && tokenFile != null) {
       throw new IllegalArgumentException(
           "set only one of raftbroker.token and raftbroker.token-file");
