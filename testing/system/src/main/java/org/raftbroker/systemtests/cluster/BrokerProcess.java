@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerProcess {
   private static final Duration POLL = Duration.ofMillis(50);
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
+
   /** Prometheus' default. Unlike a probe, a scrape must outlast a full garbage collection. */
   private static final Duration SCRAPE_TIMEOUT = Duration.ofSeconds(10);
 
