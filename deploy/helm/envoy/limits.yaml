@@ -18,7 +18,7 @@ resources:
       filter_enforced: *always
       # Sets the gRPC status of rejected calls. clients.yaml defines the rest of the response.
       rate_limited_as_resource_exhausted: true
-      # The number of recent clients that each limit below tracks, at about 300 bytes each. An evicted client starts
+      # The number of token buckets that each limit below keeps, at about 300 bytes each. An evicted bucket starts
       # again with max_tokens.
       max_dynamic_descriptors: 5000
       # No aggregate limit across clients.

@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/envoy: d78c7f3f0210480c63182a9f5bad7d3321fa31df314f5a4e6f8650896da32196
+        checksum/envoy: 774c79b452de0933e8d7f4f7ecf78111136a065aa4703a383db426a14e22cbae
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:
