@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -219,19 +220,77 @@ func TestTruncatedResponseIsAnOutage(t *testing.T) {
 	}
 }
 
-// Regression test: only the retried frame of a rejected subject timed out.
-func TestThrottlingPostponesASubjectUnlessItsRetryHasFailed(t *testing.T) {
-	outbox, later := newOutbox(), time.Now()
-	messages := []*Pending{{subject: "a", retryFailed: true}, {subject: "a"}, {subject: "b"}}
-	for _, message := range messages {
-		outbox.add(message)
+// scriptedOutbox starts with a message to b in flight, and two later messages to a, whose retries were rejected.
+type scriptedOutbox struct {
+	*outbox
+	start     time.Time
+	publisher *Publisher
+	retried   []*Pending
+}
+
+func newScriptedOutbox() *scriptedOutbox {
+	o := &scriptedOutbox{outbox: newOutbox(), start: time.Now(), publisher: &Publisher{window: semaphore.NewWeighted(0)}}
+	o.publish("b")
+	o.retried = []*Pending{o.publish("a"), o.publish("a")}
+	o.answer(&Error{Code: codes.Unavailable}, 2, 3)
+	o.answer(&Error{Code: codes.Unavailable}, 4, 5)
+	return o
+}
+
+func (o *scriptedOutbox) publish(subject string) *Pending {
+	message := &Pending{request: &contract.PublishRequest{}, subject: subject, publisher: o.publisher, answered: make(chan struct{})}
+	message.giveUpAt = o.start.Add(time.Minute)
+	o.publisher.unfinished.Add(1)
+	o.add(message)
+	return message
+}
+
+func (o *scriptedOutbox) answer(failure *Error, sequences ...int64) {
+	o.nextFrame(o.start.Add(time.Second))
+	for _, sequence := range sequences {
+		o.settle(&contract.PublishResult{Sequence: sequence}, failure, o.start)
 	}
+}
 
-	outbox.postpone(later)
+func (o *scriptedOutbox) wantAfterThrottling(t *testing.T, want string) {
+	t.Helper()
+	o.postpone(o.start.Add(time.Hour))
+	o.expire(o.start.Add(2*time.Minute), "")
+	subjects := ""
+	for message := range o.all {
+		subjects += message.subject
+	}
+	if subjects != want {
+		t.Errorf("the pending subjects are %q, want %q", subjects, want)
+	}
+}
 
-	for i, want := range []time.Time{{}, {}, later} {
-		if got := messages[i].giveUpAt; !got.Equal(want) {
-			t.Errorf("message %d gives up at %v, want %v", i, got, want)
+func TestFailingSubjectTimesOutBehindAThrottledMessage(t *testing.T) {
+	newScriptedOutbox().wantAfterThrottling(t, "b")
+}
+
+// Regression test: the backlog of a subject that had recovered timed out or was shed.
+func TestThrottlingPostponesASubjectAgainOnceItStoresAMessage(t *testing.T) {
+	outbox := newScriptedOutbox()
+
+	outbox.answer(nil, 6)
+
+	outbox.wantAfterThrottling(t, "ba")
+}
+
+func TestSubjectFailsUntilItsLastMessageIsFinished(t *testing.T) {
+	for wasIdle, want := range map[bool]string{false: "b", true: "ba"} {
+		outbox := newScriptedOutbox()
+		for _, message := range outbox.retried {
+			outbox.finish(message, 0, nil)
 		}
+
+		if wasIdle {
+			outbox.expire(outbox.start, "")
+		}
+		outbox.publish("a")
+		outbox.expire(outbox.start, "")
+
+		outbox.wantAfterThrottling(t, want)
 	}
 }

@@ -29,12 +29,13 @@ const (
 // outbox tracks a publisher's messages until they are finished, and decides which to send next. It is guarded by the
 // publisher's mutex.
 type outbox struct {
-	// pending holds the unfinished messages in call order, in which they also time out. The other collections may
-	// still contain finished messages.
+	// pending holds the unfinished messages in call order. The other collections may still contain finished messages.
 	pending           list.List
 	added, lastStored uint64
 	unsent            []*Pending
 	paused            map[string]*pause
+	// failing holds the subjects that have had a retry rejected, and no message stored since.
+	failing map[string]bool
 	// quotas holds when to retry each exceeded quota, by its description. A quota's subjects share this time.
 	quotas map[string]time.Time
 	// frameLimit is below frameBytes after a node has rejected a frame.
@@ -76,7 +77,8 @@ type frame struct {
 }
 
 func newOutbox() *outbox {
-	o := &outbox{paused: map[string]*pause{}, quotas: map[string]time.Time{}, frameLimit: frameBytes, slowStart: slowStart{limit: unlimitedBytes}}
+	o := &outbox{paused: map[string]*pause{}, failing: map[string]bool{}, quotas: map[string]time.Time{}, frameLimit: frameBytes}
+	o.slowStart.limit = unlimitedBytes
 	o.rewind()
 	return o
 }
@@ -104,8 +106,8 @@ func (o *outbox) fail(message *Pending, last *Error) {
 }
 
 func (o *outbox) failAll(failure *Error) {
-	for !o.isEmpty() {
-		o.fail(o.oldest(), failure)
+	for message := range o.all {
+		o.fail(message, failure)
 	}
 }
 
@@ -121,22 +123,39 @@ func (o *outbox) shed(by time.Time, node string) {
 	}
 }
 
-// postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines, and
-// so does a subject with a failed retry, which waits for something else.
+// postpone moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines.
 func (o *outbox) postpone(giveUpAt time.Time) {
-	failing := map[string]bool{}
-	for element := o.pending.Front(); element != nil; element = element.Next() {
-		message := element.Value.(*Pending)
-		if message.retryFailed {
-			failing[message.subject] = true
-		}
-		if !message.isBorrowed && !failing[message.subject] {
+	for message := range o.all {
+		if !message.isBorrowed && !o.failing[message.subject] {
 			message.giveUpAt = giveUpAt
 		}
 	}
 }
 
-func (o *outbox) oldest() *Pending { return o.pending.Front().Value.(*Pending) }
+// expire fails the overdue messages. Deadlines follow the call order, except that failing subjects are not postponed.
+func (o *outbox) expire(now time.Time, node string) {
+	stillFailing := map[string]bool{}
+	for message := range o.all {
+		if now.After(message.giveUpAt) {
+			o.fail(message, o.timeoutOf(message, node))
+		} else if len(o.failing) == 0 {
+			break
+		} else if o.failing[message.subject] {
+			stillFailing[message.subject] = true
+		}
+	}
+	o.failing = stillFailing
+}
+
+// all iterates over the unfinished messages in call order. The loop may finish the current message.
+func (o *outbox) all(yield func(*Pending) bool) {
+	for element := o.pending.Front(); element != nil; {
+		message := element.Value.(*Pending)
+		if element = element.Next(); !yield(message) {
+			return
+		}
+	}
+}
 
 func (o *outbox) isEmpty() bool { return o.pending.Len() == 0 }
 
@@ -270,6 +289,7 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	o.slowStart.onResult(message, now)
 	if failure == nil {
 		o.hasStored, o.lastStored = true, max(o.lastStored, message.order)
+		delete(o.failing, message.subject)
 		o.finish(message, result.Id, nil)
 		return
 	}
@@ -288,7 +308,10 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	if pause.awaitsQuota() && !now.Before(o.quotas[failure.Message]) {
 		o.quotas[failure.Message] = pause.until
 	}
-	message.retryFailed, message.wasRejected = message.wasRejected, true
+	if message.wasRejected {
+		o.failing[message.subject] = true
+	}
+	message.wasRejected = true
 	o.hold(message)
 }
 
@@ -348,8 +371,8 @@ func (o *outbox) rewind() {
 		pause.held = nil
 	}
 	var first, last []*Pending
-	for element := o.pending.Front(); element != nil; element = element.Next() {
-		switch message := element.Value.(*Pending); {
+	for message := range o.all {
+		switch {
 		case !isRequeued(message) || o.hold(message):
 		case o.suspect != nil && message.subject == o.suspect.subject && message.order <= o.suspect.order:
 			first = append(first, message)

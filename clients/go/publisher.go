@@ -114,7 +114,6 @@ type Pending struct {
 	element     *list.Element
 	frameBytes  int64
 	wasRejected bool
-	retryFailed bool
 	// doubts counts the attempts that may have published the message.
 	doubts int
 	// brokenStreams counts the streams that broke although they began with this message.
@@ -271,9 +270,7 @@ func (p *Publisher) signal() {
 func (p *Publisher) tick() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	for o := p.outbox; !o.isEmpty() && time.Now().After(o.oldest().giveUpAt); {
-		o.fail(o.oldest(), o.timeoutOf(o.oldest(), p.address))
-	}
+	p.outbox.expire(time.Now(), p.address)
 	if timeout := p.client.nodes.timeout; p.blocked.Load() > 0 {
 		p.outbox.shed(time.Now().Add(timeout-timeout/stalledFraction), p.address)
 	}

@@ -28,7 +28,6 @@ export interface Pending {
   giveUpAt: number;
   frameBytes: number;
   wasRejected?: boolean;
-  retryFailed?: boolean;
   /** The number of attempts that may have published the message. */
   doubts: number;
   /** The number of streams that broke although they began with this message. */
@@ -67,10 +66,7 @@ function shiftWhile(messages: Pending[], take: (message: Pending) => boolean): v
  * in milliseconds on a monotonic clock.
  */
 export class Outbox {
-  /**
-   * The unfinished messages in call order, in which they also time out. The other collections may
-   * still contain finished messages.
-   */
+  /** The unfinished messages in call order. The other collections may still contain finished ones. */
   readonly pending = new Set<Pending>();
   /** Why the previous stream ended, or undefined if a node has responded since. */
   failure: BrokerError | undefined;
@@ -80,6 +76,8 @@ export class Outbox {
   private lastStored = -1;
   private unsent: Pending[] = [];
   private readonly paused = new Map<string, Pause>();
+  /** The subjects that have had a retry rejected, and no message stored since. */
+  private failing = new Set<string>();
   /** When to retry each exceeded quota. A quota's subjects share this time. */
   private readonly quotas = new Map<string, number>();
   /** Below the default after a node has rejected a frame. */
@@ -153,17 +151,10 @@ export class Outbox {
     this.pending.forEach((message) => this.finish(message, failure));
   }
 
-  /**
-   * Moves the deadline of the messages that only wait for a rate limit. A subject with a failed retry
-   * waits for something else.
-   */
+  /** Moves the deadline of the messages that only wait for a rate limit. */
   postpone(giveUpAt: number): void {
-    const failing = new Set<string>();
     for (const message of this.pending) {
-      if (message.retryFailed) {
-        failing.add(message.subject);
-      }
-      if (!this.holdsCalls && !failing.has(message.subject)) {
+      if (!this.holdsCalls && !this.failing.has(message.subject)) {
         message.giveUpAt = giveUpAt;
       }
     }
@@ -171,20 +162,27 @@ export class Outbox {
 
   /** Fails the matching messages that time out by the given time, with their last temporary failure. */
   expire(by: number, node: string, matches = (_: Pending) => true): void {
+    const stillFailing = new Set<string>();
     for (const message of this.pending) {
-      if (by < message.giveUpAt) {
-        return;
-      }
-      if (matches(message)) {
-        const { failure } = this.paused.get(message.subject) ?? this;
-        this.finish(
-          message,
-          failure?.isTransient
-            ? failure
-            : BrokerError.local(node, Code.DeadlineExceeded, "request timed out"),
-        );
+      if (message.giveUpAt <= by && matches(message)) {
+        this.timeOut(message, node);
+      } else if (this.failing.has(message.subject)) {
+        stillFailing.add(message.subject);
+      } else if (message.giveUpAt > by && this.failing.size === 0) {
+        break; // deadlines follow the call order, except that failing subjects are not postponed
       }
     }
+    this.failing = stillFailing;
+  }
+
+  private timeOut(message: Pending, node: string): void {
+    const { failure } = this.paused.get(message.subject) ?? this;
+    this.finish(
+      message,
+      failure?.isTransient
+        ? failure
+        : BrokerError.local(node, Code.DeadlineExceeded, "request timed out"),
+    );
   }
 
   /**
@@ -302,6 +300,7 @@ export class Outbox {
     } else {
       this.hasStored = true;
       this.lastStored = Math.max(this.lastStored, message.order);
+      this.failing.delete(message.subject);
     }
     if (failure?.isOutage || failure?.code === Code.ResourceExhausted) {
       const pause = this.paused.get(message.subject) ?? { held: [], until: 0, quota: "" };
@@ -314,7 +313,9 @@ export class Outbox {
           this.quotas.set(pause.quota, pause.until);
         }
         pause.held.push(message);
-        message.retryFailed = !!message.wasRejected;
+        if (message.wasRejected) {
+          this.failing.add(message.subject);
+        }
         message.wasRejected = true;
         return;
       }

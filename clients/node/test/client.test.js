@@ -9,7 +9,7 @@ import { ConnectError } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { Batches } from "../dist/batches.js";
 import { Settlement_Action as Action, Broker } from "../dist/contract/broker_pb.js";
-import { Client, Code } from "../dist/index.js";
+import { BrokerError, Client, Code } from "../dist/index.js";
 import { isBeyond } from "../dist/message.js";
 import { Outbox } from "../dist/outbox.js";
 import { Requests } from "../dist/requests.js";
@@ -175,16 +175,55 @@ test("keys continue their sequence unless the clock jumps", (t) => {
   assert.deepEqual(firstUses, [0, 0, 0, 3, 4]);
 });
 
-// Regression test: only the retried frame of a rejected subject timed out.
-test("throttling postpones a subject unless its retry has failed", () => {
-  const outbox = new Outbox();
-  const messages = ["a", "a", "b"].map((subject) => outbox.add({ subject }, 0, 1, () => {}));
-  messages[0].retryFailed = true;
+/** Starts with a message to b in flight, and two later messages to a, whose retries were rejected. */
+class ScriptedOutbox extends Outbox {
+  constructor() {
+    super();
+    this.retried = ["b", "a", "a"].map((subject) => this.publish(subject)).slice(1);
+    this.answer(BrokerError.local("", Code.Unavailable, ""), 2, 3);
+    this.answer(BrokerError.local("", Code.Unavailable, ""), 4, 5);
+  }
 
-  outbox.postpone(2);
+  publish(subject) {
+    return this.add({ subject }, 1, 60_000, () => {});
+  }
 
-  assert.deepEqual(
-    messages.map((message) => message.giveUpAt),
-    [1, 1, 2],
-  );
+  answer(failure, ...sequences) {
+    this.nextFrame(1000);
+    sequences.forEach((sequence) => this.settle({ sequence, id: 1n }, failure, 0));
+  }
+
+  subjectsAfterThrottling() {
+    this.postpone(120_000);
+    this.expire(60_000, "");
+    return [...this.pending].map(({ subject }) => subject);
+  }
+}
+
+test("a failing subject times out behind a throttled message", () => {
+  assert.deepEqual(new ScriptedOutbox().subjectsAfterThrottling(), ["b"]);
+});
+
+// Regression test: the backlog of a subject that had recovered timed out or was shed.
+test("throttling postpones a subject again once it stores a message", () => {
+  const outbox = new ScriptedOutbox();
+
+  outbox.answer(undefined, 6);
+
+  assert.deepEqual(outbox.subjectsAfterThrottling(), ["b", "a"]);
+});
+
+test("a subject fails until its last message is finished", () => {
+  for (const wasIdle of [false, true]) {
+    const outbox = new ScriptedOutbox();
+    outbox.retried.forEach((message) => outbox.finish(message, 0));
+
+    if (wasIdle) {
+      outbox.expire(0, "");
+    }
+    outbox.publish("a");
+    outbox.expire(0, "");
+
+    assert.deepEqual(outbox.subjectsAfterThrottling(), wasIdle ? ["b", "a"] : ["b"]);
+  }
 });

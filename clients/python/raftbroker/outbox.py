@@ -48,7 +48,6 @@ class Pending:
     receipt: Receipt | None
     frame_size: int = 0
     was_rejected: bool = False
-    retry_failed: bool = False
     doubts: int = 0  # the attempts that may have published the message
     broken_streams: int = 0  # the streams that broke although they began with this message
 
@@ -82,10 +81,11 @@ class Outbox:
 
     def __init__(self, on_finish: Callable[[Pending, int | BrokerError], None]) -> None:
         self._on_finish = on_finish
-        # The unfinished messages in call order, in which they also time out. The other collections may still contain
-        # finished messages.
+        # The unfinished messages in call order. The other collections may still contain finished messages.
         self.pending: OrderedDict[Pending, None] = OrderedDict()
         self._paused: OrderedDict[str, _Pause] = OrderedDict()
+        # The subjects that have had a retry rejected, and no message stored since.
+        self._failing: set[str] = set()
         # When to retry each exceeded quota. A quota's subjects share this time.
         self._quotas: dict[str, float] = {}
         # Below the default after a node has rejected a frame.
@@ -141,23 +141,28 @@ class Outbox:
             self.finish(message, failure)
 
     def postpone(self, give_up_at: float) -> None:
-        """Moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines, and so
-        does a subject with a failed retry, which waits for something else."""
-        failing = {message.subject for message in self.pending if message.retry_failed}
+        """Moves the deadline of streamed messages that only wait for a rate limit. Calls keep their deadlines."""
         for message in self.pending:
-            if message.receipt and message.subject not in failing:
+            if message.receipt and message.subject not in self._failing:
                 message.give_up_at = give_up_at
 
     def expire(self, now: float, node: str) -> None:
-        while (message := next(iter(self.pending), None)) and now >= message.give_up_at:
+        for message in self._overdue(now):
             self._time_out(message, node)
+        if self._failing:
+            self._failing &= {message.subject for message in self.pending}
 
     def shed(self, by: float, node: str, *, only_overtaken: bool) -> None:
         """Fails the paused messages that would time out by the given time. A message that no later message has
         overtaken may be waiting for the whole cluster."""
-        for message in list(takewhile(lambda message: self._paused and message.give_up_at <= by, self.pending)):
+        for message in self._overdue(by) if self._paused else ():
             if message.subject in self._paused and (not only_overtaken or message.order < self._last_stored):
                 self._time_out(message, node)
+
+    def _overdue(self, by: float) -> list[Pending]:
+        # Deadlines follow the call order, except that failing subjects are not postponed.
+        select = filter if self._failing else takewhile
+        return list(select(lambda message: message.give_up_at <= by, self.pending))
 
     def _time_out(self, message: Pending, node: str) -> None:
         failure = self._paused.get(message.subject, self).failure
@@ -239,6 +244,7 @@ class Outbox:
             message.doubts -= not failure.may_have_happened
         else:
             self.has_stored, self._last_stored = True, max(self._last_stored, message.order)
+            self._failing.discard(message.subject)
         if failure and (failure.is_outage or failure.code is StatusCode.RESOURCE_EXHAUSTED):
             pause = self._paused.setdefault(message.subject, _Pause())
             if failure.is_transient:
@@ -247,7 +253,9 @@ class Outbox:
                 if pause.quota and now >= self._quotas.get(pause.quota, now):
                     self._quotas[pause.quota] = pause.until
                 pause.held.append(message)
-                message.retry_failed, message.was_rejected = message.was_rejected, True
+                if message.was_rejected:
+                    self._failing.add(message.subject)
+                message.was_rejected = True
                 return
         self.finish(message, failure or result.id)
 

@@ -1,6 +1,7 @@
 """Unit tests, which need no broker."""
 
 import asyncio
+import itertools
 import subprocess
 import sys
 import time
@@ -264,14 +265,54 @@ def test_call_fails_while_a_key_file_is_being_replaced(tmp_path: Path) -> None:
             client.fetch("a", 1)
 
 
-def test_throttling_postpones_a_subject_unless_its_retry_has_failed() -> None:
-    """Regression test: only the retried frame of a rejected subject timed out."""
-    outbox = Outbox(lambda *_: None)
-    messages = [Pending(None, subject, order, 0, 1, Future(), Receipt()) for order, subject in enumerate("aab")]
-    for message in messages:
-        outbox.add(message)
-    messages[0].retry_failed = True
+class ScriptedOutbox(Outbox):
+    """Starts with a message to b in flight, and two later messages to a, whose retries were rejected."""
 
-    outbox.postpone(2)
+    def __init__(self) -> None:
+        super().__init__(lambda *_: None)
+        self._orders = itertools.count()
+        self.retried = [self.publish(subject) for subject in "baa"][1:]
+        for sequences in (2, 3), (4, 5):
+            self.answer(BrokerError("", grpc.StatusCode.UNAVAILABLE, ""), *sequences)
 
-    assert [message.give_up_at for message in messages] == [1, 1, 2]
+    def publish(self, subject: str) -> Pending:
+        message = Pending(broker.PublishRequest(), subject, next(self._orders), 1, 60, Future(), Receipt())
+        self.add(message)
+        return message
+
+    def answer(self, failure: BrokerError | None, *sequences: int) -> None:
+        self.next_frame(1)
+        for sequence in sequences:
+            self.settle(broker.PublishResult(sequence=sequence), failure, 0)
+
+    def subjects_after_throttling(self) -> str:
+        self.postpone(120)
+        self.expire(60, "")
+        return "".join(message.subject for message in self.pending)
+
+
+def test_a_failing_subject_times_out_behind_a_throttled_message() -> None:
+    assert ScriptedOutbox().subjects_after_throttling() == "b"
+
+
+def test_throttling_postpones_a_subject_again_once_it_stores_a_message() -> None:
+    """Regression test: the backlog of a subject that had recovered timed out or was shed."""
+    outbox = ScriptedOutbox()
+
+    outbox.answer(None, 6)
+
+    assert outbox.subjects_after_throttling() == "ba"
+
+
+@pytest.mark.parametrize(("was_idle", "subjects"), [(False, "b"), (True, "ba")])
+def test_a_subject_fails_until_its_last_message_is_finished(*, was_idle: bool, subjects: str) -> None:
+    outbox = ScriptedOutbox()
+    for message in outbox.retried:
+        outbox.finish(message, 0)
+
+    if was_idle:
+        outbox.expire(0, "")
+    outbox.publish("a")
+    outbox.expire(0, "")
+
+    assert outbox.subjects_after_throttling() == subjects

@@ -42,6 +42,8 @@ final class PublishQueue {
   private final Map<String, Pause> pauses = new LinkedHashMap<>();
   // When to retry each exceeded quota. A quota's subjects share this time.
   private final Map<String, Long> quotas = new HashMap<>();
+  // The subjects that have had a retry rejected, and no message stored since.
+  private final Set<String> failing = new HashSet<>();
   private final SlowStart slowStart = new SlowStart();
   private int frameLimit = MAX_FRAME_MESSAGES;
   private long turns;
@@ -141,6 +143,7 @@ final class PublishQueue {
   void complete(PendingPublish stored, long id) {
     hasStored = true;
     lastStoredOrder = Math.max(lastStoredOrder, stored.callOrder);
+    failing.remove(stored.subject());
     stored.id.complete(id);
   }
 
@@ -168,16 +171,8 @@ final class PublishQueue {
     }
   }
 
-  /**
-   * Restarts the timeouts of the messages that only wait for a rate limit. A subject with a failed
-   * retry waits for something else.
-   */
+  /** Restarts the timeouts of the messages that only wait for a rate limit. */
   void postpone(long nowNanos) {
-    Set<String> failing =
-        all()
-            .filter(message -> message.rejections > 1 && !message.id.isDone())
-            .map(PendingPublish::subject)
-            .collect(toSet());
     all()
         .filter(message -> !failing.contains(message.subject()))
         .forEach(message -> message.restartTimeout(nowNanos));
@@ -196,6 +191,9 @@ final class PublishQueue {
         (subject, old) ->
             new Pause(
                 why, untilNanos, quota, old == null ? new PriorityQueue<>(CALL_ORDER) : old.held));
+    if (rejected.rejections > 1) {
+      failing.add(rejected.subject());
+    }
     place(rejected);
   }
 
@@ -330,9 +328,12 @@ final class PublishQueue {
     sequence = 0;
   }
 
-  /** Releases the unsent messages that have failed or were cancelled. */
+  /** Forgets the unsent messages that have failed or were cancelled, and their subjects. */
   void prune() {
     unsentQueues().forEach(queue -> queue.removeIf(message -> message.id.isDone()));
+    if (!failing.isEmpty()) {
+      failing.retainAll(all().map(PendingPublish::subject).collect(toSet()));
+    }
   }
 
   boolean hasInFlight() {

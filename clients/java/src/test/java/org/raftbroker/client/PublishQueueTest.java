@@ -21,6 +21,8 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishStreamRequest;
 
 final class PublishQueueTest {
+  private static final long MINUTE = Duration.ofMinutes(1).toNanos();
+
   private final PublishQueue queue = new PublishQueue();
   private long calls;
 
@@ -460,18 +462,58 @@ final class PublishQueueTest {
     send();
     reject(1, 0);
     PendingPublish behind = add("a");
-    long minute = Duration.ofMinutes(1).toNanos();
 
-    queue.postpone(minute);
-    assertThat(behind.isLateAt(minute)).isFalse();
+    queue.postpone(MINUTE);
+    assertThat(behind.isLateAt(MINUTE)).isFalse();
 
     queue.resume(0);
     assertThat(send()).containsExactly("resume a", "a1", "a2");
     reject(2, 0);
     PendingPublish other = add("b");
-    queue.postpone(2 * minute);
-    assertThat(behind.isLateAt(2 * minute)).isTrue();
-    assertThat(other.isLateAt(2 * minute)).isFalse();
+    queue.postpone(2 * MINUTE);
+    assertThat(behind.isLateAt(2 * MINUTE)).isTrue();
+    assertThat(other.isLateAt(2 * MINUTE)).isFalse();
+  }
+
+  /** Regression test: the backlog of a subject that had recovered timed out or was shed. */
+  @Test
+  void throttlingPostponesASubjectAgainOnceItStoresAMessage() {
+    PendingPublish behind = rejectTwoMessagesTwice().get(1);
+    queue.resume(0);
+    assertThat(send()).containsExactly("resume a", "a1", "a2");
+
+    queue.complete(queue.takeInFlight(5), 1);
+    queue.postpone(MINUTE);
+
+    assertThat(behind.isLateAt(MINUTE)).isFalse();
+  }
+
+  @Test
+  void aSubjectFailsUntilItsLastMessageIsFinished() {
+    List<PendingPublish> retried = rejectTwoMessagesTwice();
+    PendingPublish behind = add("a");
+
+    retried.forEach(message -> message.id.cancel(false));
+    queue.prune();
+    queue.postpone(MINUTE);
+    assertThat(behind.isLateAt(MINUTE)).isTrue();
+
+    behind.id.cancel(false);
+    queue.prune();
+    PendingPublish later = add("a");
+    queue.postpone(MINUTE);
+    assertThat(later.isLateAt(MINUTE)).isFalse();
+  }
+
+  private List<PendingPublish> rejectTwoMessagesTwice() {
+    List<PendingPublish> messages = List.of(add("a"), add("a"));
+    for (int round = 0; round < 2; round++) {
+      queue.resume(0);
+      send();
+      reject(0, 0);
+      reject(0, 0);
+    }
+    return messages;
   }
 
   private void cut() {
