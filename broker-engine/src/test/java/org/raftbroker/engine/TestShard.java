@@ -119,6 +119,10 @@ public final class TestShard
   public volatile boolean isNearlyFull;
   public volatile boolean isServing;
   public volatile boolean knowsLeader;
+
+  /** The member that this replica reports as the leader, if it knows one. */
+  public volatile String leader = "n1";
+
   public volatile OptionalInt initialLevel = OptionalInt.of(FeatureLevel.FIRST);
 
   /** The number of further entries that the log rejects. */
@@ -457,7 +461,7 @@ public final class TestShard
 
   @Override
   public @Nullable String leaderId() {
-    return knowsLeader ? "n1" : null;
+    return knowsLeader ? leader : null;
   }
 
   @Override

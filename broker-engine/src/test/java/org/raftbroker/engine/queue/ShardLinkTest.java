@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
@@ -62,6 +63,7 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   ShardLinkTest(@TempDir Path directory) {
     shard = new TestShard(directory);
     unused = new Dispatchers(shard.shards, shard, shard.timer, 1 << 20, 1 << 20);
+    loop.advance(ofSeconds(100)); // a monotonic clock has an arbitrary origin
   }
 
   @AfterEach
@@ -120,6 +122,8 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
 
     assertThat(results).isEmpty();
     assertThat(leader().settlements()).containsExactly(extension(A, 59_750));
+    reconnect();
+    assertThat(leader().settlements()).hasSize(1);
     leader().send(settled());
     assertThat(relay.inFlightBytes()).isZero();
   }
@@ -187,6 +191,20 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   }
 
   @Test
+  void movesToANewLeaderOnTheNextTickButStaysDuringAnElection() {
+    start(1);
+    shard.knowsLeader = false;
+    loop.advance(TICK);
+    assertThat(leader().isClosed).isFalse();
+
+    shard.leader = "n3";
+    shard.knowsLeader = true;
+    loop.advance(TICK);
+
+    assertThat(connections).map(one -> one.isClosed).containsExactly(true, false);
+  }
+
+  @Test
   void reportsANewLeaderWhileDisconnected() {
     Relay relay = start(1);
     leader().send(frame().setStatus(GroupStatus.newBuilder().setBacklog(7)));
@@ -230,7 +248,7 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   void ignoresAFirstRenewalThatLeavesNoTimeForAFailover() {
     start(1, A);
 
-    leader().send(frame().setHeldUntilNanos(ofSeconds(3).toNanos()));
+    leader().send(frame().setHeldUntilNanos(loop.nanoTime() + ofSeconds(3).toNanos()));
     loop.advance(ofSeconds(1));
 
     assertThat(endReason).isNull();
@@ -241,13 +259,29 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   void endsTheCallThreeSecondsBeforeTheLeasesRunOut() {
     start(1, A);
     leader().send(renewal());
-    leader().send(frame().setHeldUntilNanos(1)); // an older renewal
+    leader().send(frame().setHeldUntilNanos(loop.nanoTime())); // an older renewal
+    assertThat(responses).hasSize(1);
 
     loop.advance(ofSeconds(5));
     assertThat(endReason).isNull();
 
     loop.advance(TICK);
     assertThat(endReason).isEqualTo(Reason.NO_QUORUM);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void endsTheCallForOneUnreachableShardOnlyIfTheWorkerHoldsItsLeases(boolean holdsLease) {
+    start(2);
+    connections
+        .get(1)
+        .send(renewal().mergeFrom(holdsLease ? batches(leaseIn(1, 3)).build() : frame().build()));
+    loop.advance(ofSeconds(1));
+    connections.get(0).send(renewal());
+
+    loop.advance(ofMillis(4_500));
+
+    assertThat(endReason).isEqualTo(holdsLease ? Reason.NO_QUORUM : null);
   }
 
   @Test
@@ -313,12 +347,29 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
     assertThat(first.lent()).containsExactly(2);
     assertThat(second.lent()).containsExactly(0);
 
+    second.send(frame());
     first.send(batches(A).setReturned(1));
     assertThat(second.lent()).containsExactly(0, 1);
 
     first.send(frame().addEnded(A.getToken()));
     assertThat(first.lent()).containsExactly(2);
     assertThat(second.lent()).containsExactly(0, 1, 1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void shortCallLendsToALaterShardOnlyAfterTheFirstHasReported(boolean hasWork) {
+    Worker worker = Worker.newBuilder().setConcurrency(2).build();
+    new Relay(router(2), loop, worker, 7, true, this).start();
+    Leader first = connections.get(0);
+    Leader second = connections.get(1);
+    first.send(frame());
+    second.send(frame().setHasWork(true));
+    assertThat(second.lent()).containsExactly(0);
+
+    first.send(hasWork ? frame().setHasWork(true) : frame().setExhausted(true));
+
+    assertThat((hasWork ? first : second).lent()).endsWith(2);
   }
 
   @Test
@@ -377,6 +428,21 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   }
 
   @Test
+  void endsTheCallOnceTheWorkerHasLeftAllShards() {
+    Relay relay = start(2);
+
+    relay.leave();
+    assertThat(connections)
+        .allMatch(one -> one.requests.stream().anyMatch(DispatchRequest::getLeave));
+    connections.get(0).send(frame().setLeft(true));
+    assertThat(relay.isClosed()).isFalse();
+    connections.get(1).send(frame().setLeft(true));
+
+    assertThat(relay.isClosed()).isTrue();
+    assertThat(endReason).isNull();
+  }
+
+  @Test
   void splitMovesLeasesSettlementsAndExtensionsWithTheirSubjects() {
     Lease kept = leaseIn(0, 1);
     Lease moved = leaseIn(1, 2);
@@ -408,9 +474,13 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   }
 
   private Relay relay(int shards, Lease... held) {
-    var all = TestShard.combine(Collections.nCopies(shards, shard));
     Worker worker = Worker.newBuilder().setConcurrency(2).addAllHeld(List.of(held)).build();
-    return new Relay(new LeaderRouter("n2", all, unused, this, loop), loop, worker, 7, false, this);
+    return new Relay(router(shards), loop, worker, 7, false, this);
+  }
+
+  private LeaderRouter router(int shards) {
+    var all = TestShard.combine(Collections.nCopies(shards, shard));
+    return new LeaderRouter("n2", all, unused, this, loop);
   }
 
   private void reconnect() {
