@@ -34,30 +34,33 @@ public record LogPosition(
   /**
    * Compares this position with a replica. This is Raft's log matching (section 5.3 of the Raft
    * paper), with times instead of terms, because a log that was rolled back repeats its terms. Has
-   * no side effects.
+   * no side effects, but may wait for a store write.
    *
    * @param number the replica's shard number. Positions of other shards count as contained, unless
    *     they stem from a split that the log lacks
    */
   public Relation relationTo(ShardReader log, int number, int firstShards) {
+    // While an entry is marked as archived, it has left the backlog before the archived index
+    // moves.
+    return log.consistently(view -> compareWith(view, number, firstShards));
+  }
+
+  private Relation compareWith(ShardReader log, int number, int firstShards) {
     if (shard % Math.max(firstShards, log.split().range().modulus()) != number) {
       return Relation.CONTAINED;
     }
-    // Read the backlog before the archived index, because entries move from one to the other.
-    List<BacklogRange> entry = log.backlog(logIndex - 1, 1, 1);
     ArchiveState state = log.archive();
     if (incarnation != state.incarnation().number()) {
       return incarnation > state.incarnation().number() ? Relation.SUPERSEDED : Relation.CONTAINED;
     }
-    if (shard == number
-        ? logIndex <= state.archivedIndex() || isSameEntry(entry, log)
-        : logIndex < 0) {
+    if (shard == number ? logIndex <= state.archivedIndex() || hasSameEntry(log) : logIndex < 0) {
       return Relation.CONTAINED;
     }
     return precedes(log.lastTimeMillis()) ? Relation.DIVERGED : Relation.AHEAD;
   }
 
-  private boolean isSameEntry(List<BacklogRange> entry, ShardReader log) {
+  private boolean hasSameEntry(ShardReader log) {
+    List<BacklogRange> entry = log.backlog(logIndex - 1, 1, 1);
     return !entry.isEmpty()
         && entry.get(0).logIndex() == logIndex
         && !precedes(

@@ -28,6 +28,9 @@ public interface ShardReader extends MessageReader, GroupReader, TierReader, Jou
    */
   <T> T consistently(Subject subject, Function<ShardReader, T> query);
 
+  /** Like {@link #consistently(Subject, Function)}, for reads that concern the whole shard. */
+  <T> T consistently(Function<ShardReader, T> query);
+
   /**
    * Runs a query, or returns empty if this node has no store in service for it. A failure of the
    * store is still thrown.

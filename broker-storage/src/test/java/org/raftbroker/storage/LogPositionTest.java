@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +60,33 @@ final class LogPositionTest {
       assertThat(at(1, 2, 9, 140).relationTo(store.reader(), 0, 2))
           .as("other shard")
           .isEqualTo(Relation.CONTAINED);
+    }
+  }
+
+  /** Regression test: a healthy cluster fenced itself while it recorded an entry as archived. */
+  @Test
+  void staysContainedWhileItsEntryIsMarkedAsArchived(@TempDir Path directory) {
+    try (var stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        RocksShardStore store = stores.open(directory)) {
+      entry(store, 100).openArchive().append(ORDERS, new byte[1]).write();
+      var inCatalog = new AtomicLong();
+      CompletableFuture<Void> archiver =
+          CompletableFuture.runAsync(
+              () -> {
+                for (int i = 0; i < 2_000; i++) {
+                  entry(store, 100).markArchived(inCatalog.get()).write();
+                  entry(store, 100).append(ORDERS, new byte[1]).write();
+                  inCatalog.set(store.appliedIndex());
+                }
+              });
+
+      Set<Relation> seen = EnumSet.noneOf(Relation.class);
+      do {
+        seen.add(at(0, 1, inCatalog.get(), 100).relationTo(store.reader(), 0, 1));
+      } while (!archiver.isDone());
+
+      archiver.join();
+      assertThat(seen).containsExactly(Relation.CONTAINED);
     }
   }
 

@@ -450,8 +450,9 @@ final class ShardArchiver {
    * given log index.
    */
   private long recoveryPointMillis(long archivedIndex) {
-    // Read the log time before the backlog, because the backlog keeps growing.
-    long lastTimeMillis = reader.lastTimeMillis();
+    // Read the log time before the backlog, because the backlog keeps growing. The given entry may
+    // be in the backlog already while it is still being applied.
+    long lastTimeMillis = reader.consistently(ShardReader::lastTimeMillis);
     for (long index = archivedIndex; ; ) {
       List<BacklogRange> runs = reader.backlog(index, SEARCH_RUNS, Long.MAX_VALUE);
       OptionalLong nextMillis = BacklogRange.firstPublishMillis(runs, reader);

@@ -84,6 +84,11 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public <T> T consistently(Function<ShardReader, T> query) {
+    return read(store -> store.consistently(() -> query.apply(store.reader())));
+  }
+
+  @Override
   public @Nullable StoredMessage message(Subject subject, long id) {
     return read(
         subject,
