@@ -7,8 +7,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
 /** Runs the real {@code bin/brokerctl} as an operator would. Thread-safe. */
@@ -102,8 +105,21 @@ final class Brokerctl {
     return execute(connected("cluster", "--check"));
   }
 
+  /** Fails with all problems seen while waiting, because the last one may hide the first. */
   void awaitHealthy() {
-    Wait.until("brokerctl cluster --check succeeds", () -> check().succeeded());
+    Set<String> problems = new CopyOnWriteArraySet<>();
+    try {
+      Wait.until(
+          "brokerctl cluster --check succeeds",
+          () -> {
+            Result result = check();
+            problems.add(result.output.substring(result.output.lastIndexOf("\nproblems:") + 1));
+            return result.succeeded();
+          });
+    } catch (ConditionTimeoutException e) {
+      throw new IllegalStateException(
+          "the cluster stayed unhealthy:\n" + String.join("", problems), e);
+    }
   }
 
   private List<String> connected(String... arguments) {
