@@ -294,3 +294,20 @@ func TestSubjectFailsUntilItsLastMessageIsFinished(t *testing.T) {
 		outbox.wantAfterThrottling(t, want)
 	}
 }
+
+// Regression test: during an outage, every tick scanned all calls while it held the publisher's mutex.
+func TestOnlyTheOldestCallIsCheckedForATimeout(t *testing.T) {
+	outbox := newScriptedOutbox()
+	outbox.answer(nil, 6, 7)
+	call := outbox.publish("c")
+	call.isBorrowed = true
+	outbox.answer(&Error{Code: codes.Unavailable}, 8)
+	outbox.answer(&Error{Code: codes.Unavailable}, 9)
+	call.giveUpAt = time.Time{} // only a scan would find it
+
+	outbox.expire(outbox.start, "")
+
+	if call.err != nil {
+		t.Errorf("the scan reached the newest call: %v", call.err)
+	}
+}

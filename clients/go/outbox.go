@@ -34,7 +34,8 @@ type outbox struct {
 	added, lastStored uint64
 	unsent            []*Pending
 	paused            map[string]*pause
-	// failing holds the subjects that have had a retry rejected, and no message stored since.
+	// failing holds the subjects that have had a retry rejected, and no message stored since. It excludes calls, which
+	// are never postponed, and can be too many to scan.
 	failing map[string]bool
 	// quotas holds when to retry each exceeded quota, by its description. A quota's subjects share this time.
 	quotas map[string]time.Time
@@ -308,7 +309,7 @@ func (o *outbox) settle(result *contract.PublishResult, failure *Error, now time
 	if pause.awaitsQuota() && !now.Before(o.quotas[failure.Message]) {
 		o.quotas[failure.Message] = pause.until
 	}
-	if message.wasRejected {
+	if message.wasRejected && !message.isBorrowed {
 		o.failing[message.subject] = true
 	}
 	message.wasRejected = true

@@ -76,7 +76,10 @@ export class Outbox {
   private lastStored = -1;
   private unsent: Pending[] = [];
   private readonly paused = new Map<string, Pause>();
-  /** The subjects that have had a retry rejected, and no message stored since. */
+  /**
+   * The subjects that have had a retry rejected, and no message stored since. Excludes calls, which
+   * are never postponed, and can be too many to scan.
+   */
   private failing = new Set<string>();
   /** When to retry each exceeded quota. A quota's subjects share this time. */
   private readonly quotas = new Map<string, number>();
@@ -313,7 +316,7 @@ export class Outbox {
           this.quotas.set(pause.quota, pause.until);
         }
         pause.held.push(message);
-        if (message.wasRejected) {
+        if (message.wasRejected && !this.holdsCalls) {
           this.failing.add(message.subject);
         }
         message.wasRejected = true;

@@ -177,8 +177,9 @@ test("keys continue their sequence unless the clock jumps", (t) => {
 
 /** Starts with a message to b in flight, and two later messages to a, whose retries were rejected. */
 class ScriptedOutbox extends Outbox {
-  constructor() {
+  constructor({ holdsCalls = false } = {}) {
     super();
+    this.holdsCalls = holdsCalls;
     this.retried = ["b", "a", "a"].map((subject) => this.publish(subject)).slice(1);
     this.answer(BrokerError.local("", Code.Unavailable, ""), 2, 3);
     this.answer(BrokerError.local("", Code.Unavailable, ""), 4, 5);
@@ -226,4 +227,14 @@ test("a subject fails until its last message is finished", () => {
 
     assert.deepEqual(outbox.subjectsAfterThrottling(), wasIdle ? ["b", "a"] : ["b"]);
   }
+});
+
+// Regression test: during an outage, every tick scanned all calls, which blocked the event loop.
+test("only the oldest call is checked for a timeout", () => {
+  const outbox = new ScriptedOutbox({ holdsCalls: true });
+  outbox.retried[1].giveUpAt = 0; // only a scan would find it
+
+  outbox.expire(1, "");
+
+  assert.ok(outbox.pending.has(outbox.retried[1]));
 });

@@ -84,7 +84,8 @@ class Outbox:
         # The unfinished messages in call order. The other collections may still contain finished messages.
         self.pending: OrderedDict[Pending, None] = OrderedDict()
         self._paused: OrderedDict[str, _Pause] = OrderedDict()
-        # The subjects that have had a retry rejected, and no message stored since.
+        # The subjects that have had a retry rejected, and no message stored since. Excludes calls, which are never
+        # postponed, and can be too many to scan.
         self._failing: set[str] = set()
         # When to retry each exceeded quota. A quota's subjects share this time.
         self._quotas: dict[str, float] = {}
@@ -253,7 +254,7 @@ class Outbox:
                 if pause.quota and now >= self._quotas.get(pause.quota, now):
                     self._quotas[pause.quota] = pause.until
                 pause.held.append(message)
-                if message.was_rejected:
+                if message.was_rejected and message.receipt:
                     self._failing.add(message.subject)
                 message.was_rejected = True
                 return

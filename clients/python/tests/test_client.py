@@ -268,15 +268,16 @@ def test_call_fails_while_a_key_file_is_being_replaced(tmp_path: Path) -> None:
 class ScriptedOutbox(Outbox):
     """Starts with a message to b in flight, and two later messages to a, whose retries were rejected."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, holds_calls: bool = False) -> None:
         super().__init__(lambda *_: None)
+        self._receipt = None if holds_calls else Receipt()
         self._orders = itertools.count()
         self.retried = [self.publish(subject) for subject in "baa"][1:]
         for sequences in (2, 3), (4, 5):
             self.answer(BrokerError("", grpc.StatusCode.UNAVAILABLE, ""), *sequences)
 
     def publish(self, subject: str) -> Pending:
-        message = Pending(broker.PublishRequest(), subject, next(self._orders), 1, 60, Future(), Receipt())
+        message = Pending(broker.PublishRequest(), subject, next(self._orders), 1, 60, Future(), self._receipt)
         self.add(message)
         return message
 
@@ -316,3 +317,13 @@ def test_a_subject_fails_until_its_last_message_is_finished(*, was_idle: bool, s
     outbox.expire(0, "")
 
     assert outbox.subjects_after_throttling() == subjects
+
+
+def test_only_the_oldest_call_is_checked_for_a_timeout() -> None:
+    """Regression test: during an outage, every tick scanned all calls, which blocked the event loop."""
+    outbox = ScriptedOutbox(holds_calls=True)
+    outbox.retried[-1].give_up_at = 0  # only a scan would find it
+
+    outbox.expire(1, "")
+
+    assert outbox.retried[-1] in outbox.pending
