@@ -639,8 +639,8 @@ type PublishStreamRequest struct {
 	// Fenced subjects to accept again, starting with this frame. List a subject once all of its earlier messages on this
 	// stream have results. Subjects that are not fenced are ignored.
 	ResumedSubjects []string `protobuf:"bytes,2,rep,name=resumed_subjects,json=resumedSubjects,proto3" json:"resumed_subjects,omitempty"`
-	// How long a rate limit may delay these messages before they fail with RATE_LIMITED. The default is 25 s with
-	// unordered results, and otherwise unlimited.
+	// How long a rate limit may delay these messages before they fail with RATE_LIMITED. With unordered results, the
+	// default is 25 s, of which at most 1 s may be spent behind the stream's earlier messages. Otherwise, it is unlimited.
 	MaxWaitMillis uint32 `protobuf:"varint,3,opt,name=max_wait_millis,json=maxWaitMillis,proto3" json:"max_wait_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

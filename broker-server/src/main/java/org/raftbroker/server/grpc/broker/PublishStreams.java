@@ -240,7 +240,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
           .getResumedSubjectsList()
           .forEach(name -> fence.resume(Subject.accepted(name)));
       if (throttled.tryPass(messages)) {
-        publish(messages, nextSequence, permit);
+        publish(messages, nextSequence, permit, () -> {});
       } else {
         observer.onThrottled(throttled.add(request.message(), nextSequence, request.heapBytes()));
         permit.release();
@@ -254,7 +254,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         wasThrottled = true;
         FairLimiter.Permit permit = pending.force(meter.client(), next.heapBytes());
         try {
-          publish(next.messages(), next.firstSequence(), permit);
+          publish(next.messages(), next.firstSequence(), permit, next.onResults());
         } catch (RuntimeException e) {
           permit.release();
           endOnLoop(e);
@@ -266,7 +266,10 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void publish(
-        List<PublishRequest> messages, long firstSequence, FairLimiter.Permit permit) {
+        List<PublishRequest> messages,
+        long firstSequence,
+        FairLimiter.Permit permit,
+        Runnable onResults) {
       PublishFrame frame = frames.create(caller, messages, fence, isUnordered ? firstSequence : 0);
       inFlightMessages += frame.messages();
       errorBytes += frame.errorBytes();
@@ -281,7 +284,10 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
             }
             scheduleDrain();
           },
-          permit::release);
+          () -> {
+            permit.release();
+            onResults.run();
+          });
     }
 
     /** Tells a waiting client that the queue ahead of it moves, so that it does not fail over. */

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.quota.Pacer;
@@ -39,6 +40,12 @@ final class ThrottledMessages {
   /** Below the default timeout of the 1.3 libraries, which do not say how long they wait. */
   private static final Duration DEFAULT_UNORDERED_WAIT = Duration.ofSeconds(25);
 
+  /**
+   * How long such a library's messages may wait behind each other. Its timeout may be short, and a
+   * longer queue would spend the whole rate on calls that have already timed out.
+   */
+  private static final Duration DEFAULT_UNORDERED_QUEUEING = Duration.ofSeconds(1);
+
   /** How long a tenant may keep a stream of calls from reading other subjects' messages. */
   private static final Duration MAX_BLOCKING = Duration.ofMillis(250);
 
@@ -51,7 +58,7 @@ final class ThrottledMessages {
   private final PublishFence fence;
   private final int maxSliceBytes;
   private final boolean isUnordered;
-  private final Runnable onPaid;
+  private final Runnable onReady;
   private final Map<String, Queue<Slice>> queueByTenant = new HashMap<>();
 
   // Assigns the queues. It is fixed while messages wait, because a subject that changed queues
@@ -59,11 +66,23 @@ final class ThrottledMessages {
   private Policy policy;
   private long bytes;
 
-  /** Consecutive messages of a stream, and their estimated decoded size. */
-  record Released(List<PublishRequest> messages, long firstSequence, long heapBytes) {}
+  /**
+   * Consecutive messages of a stream, and their estimated decoded size.
+   *
+   * @param onResults must run, on any thread, once all messages have results
+   */
+  record Released(
+      List<PublishRequest> messages, long firstSequence, long heapBytes, Runnable onResults) {}
+
+  /** How long messages may wait in total, and how long behind the stream's earlier messages. */
+  private record MaxWait(Duration total, Duration queueing) {
+    MaxWait(Duration total) {
+      this(total, total);
+    }
+  }
 
   /**
-   * Creates empty queues. {@code onPaid} runs on any thread when {@link #poll} may have a result.
+   * Creates empty queues. {@code onReady} runs on any thread when {@link #poll} may have a result.
    */
   ThrottledMessages(
       Quotas quotas,
@@ -72,14 +91,14 @@ final class ThrottledMessages {
       PublishFence fence,
       int maxSliceBytes,
       boolean isUnordered,
-      Runnable onPaid) {
+      Runnable onReady) {
     this.quotas = quotas;
     this.caller = caller;
     this.inbound = inbound;
     this.fence = fence;
     this.maxSliceBytes = maxSliceBytes;
     this.isUnordered = isUnordered;
-    this.onPaid = onPaid;
+    this.onReady = onReady;
     this.policy = quotas.policy();
   }
 
@@ -93,7 +112,7 @@ final class ThrottledMessages {
    */
   int add(PublishStreamRequest request, long firstSequence, long heapBytes) {
     List<PublishRequest> frame = request.getMessagesList();
-    Duration maxWait = maxWait(request);
+    MaxWait maxWait = maxWait(request);
     if (isEmpty()) {
       policy = quotas.policy();
     }
@@ -122,14 +141,16 @@ final class ThrottledMessages {
     return delayed;
   }
 
-  private Duration maxWait(PublishStreamRequest request) {
+  private MaxWait maxWait(PublishStreamRequest request) {
     if (!inbound.hasRoomToWait(request.getSerializedSize())) {
-      return Duration.ZERO;
+      return new MaxWait(Duration.ZERO);
     }
     if (request.getMaxWaitMillis() == 0) {
-      return isUnordered ? DEFAULT_UNORDERED_WAIT : ChronoUnit.FOREVER.getDuration();
+      return isUnordered
+          ? new MaxWait(DEFAULT_UNORDERED_WAIT, DEFAULT_UNORDERED_QUEUEING)
+          : new MaxWait(ChronoUnit.FOREVER.getDuration());
     }
-    return Duration.ofMillis(Integer.toUnsignedLong(request.getMaxWaitMillis()));
+    return new MaxWait(Duration.ofMillis(Integer.toUnsignedLong(request.getMaxWaitMillis())));
   }
 
   private RateCost costOfFirstSlice(List<PublishRequest> messages) {
@@ -160,16 +181,14 @@ final class ThrottledMessages {
     for (var entry : queueByTenant.entrySet()) {
       Queue<Slice> queue = entry.getValue();
       Slice slice = queue.element();
-      boolean blocksOtherSubjects = !entry.getKey().isEmpty() && isFull();
-      if (blocksOtherSubjects && slice.maxWait.compareTo(BULK_WAIT) < 0) {
-        slice.fenceAfter(MAX_BLOCKING);
+      if (slice.isOverdue(!entry.getKey().isEmpty() && isFull())) {
+        slice.fence();
       }
-      slice.fenceAfter(slice.maxWait);
-      if (slice.isPaid || slice.isFenced()) {
+      if (slice.state.get() == State.PAID || slice.isFenced()) {
         queue.remove();
         queueByTenant.values().removeIf(Queue::isEmpty);
         slice.release();
-        return slice.decode();
+        return slice.decode(queue.isEmpty() ? () -> {} : queue.element().moveToFront());
       }
     }
     return null;
@@ -194,6 +213,14 @@ final class ThrottledMessages {
     return bytes;
   }
 
+  private enum State {
+    WAITING,
+    PAID,
+    /** Has queued for too long, but a fence would still reject the paid slice before it. */
+    EXPIRING,
+    EXPIRED
+  }
+
   private final class Slice {
     // Encoded again, because decoded messages are larger and retain their whole frame.
     private final byte[] batch;
@@ -201,18 +228,18 @@ final class ThrottledMessages {
     private final long decodedBytes;
     private final List<Subject> subjects;
     private final RateCost cost;
-    private final Duration maxWait;
+    private final MaxWait maxWait;
     private final long arrivedNanos = System.nanoTime();
     private final Runnable releaseMemory;
+    private final AtomicReference<State> state = new AtomicReference<>(State.WAITING);
     private Pacer.@Nullable Ticket ticket;
-    private volatile boolean isPaid;
 
     Slice(
         List<PublishRequest> messages,
         long firstSequence,
         long decodedBytes,
         RateCost cost,
-        Duration maxWait) {
+        MaxWait maxWait) {
       this.batch = PublishBatchRequest.newBuilder().addAllMessages(messages).build().toByteArray();
       this.firstSequence = firstSequence;
       this.decodedBytes = Math.max(decodedBytes, batch.length);
@@ -230,11 +257,30 @@ final class ThrottledMessages {
           + subjects.stream().mapToLong(subject -> SUBJECT_BYTES + subject.name().length()).sum();
     }
 
-    void fenceAfter(Duration wait) {
-      if (!isPaid && wait.minusNanos(System.nanoTime() - arrivedNanos).isNegative()) {
-        BrokerException cause = cost.rejection(ThrottledMessages.this);
-        subjects.forEach(subject -> fence.fence(subject, cause));
-      }
+    /** Returns what to run once the previous slice has its results. */
+    Runnable moveToFront() {
+      return hasWaited(maxWait.queueing) && state.compareAndSet(State.WAITING, State.EXPIRING)
+          ? () -> advance(State.EXPIRING, State.EXPIRED)
+          : () -> {};
+    }
+
+    boolean isOverdue(boolean blocksOtherSubjects) {
+      boolean mustYield = blocksOtherSubjects && maxWait.total.compareTo(BULK_WAIT) < 0;
+      return switch (state.get()) {
+        case WAITING, EXPIRING ->
+            hasWaited(maxWait.total) || (mustYield && hasWaited(MAX_BLOCKING));
+        case PAID -> false;
+        case EXPIRED -> true;
+      };
+    }
+
+    private boolean hasWaited(Duration wait) {
+      return wait.minusNanos(System.nanoTime() - arrivedNanos).isNegative();
+    }
+
+    void fence() {
+      BrokerException cause = cost.rejection(ThrottledMessages.this);
+      subjects.forEach(subject -> fence.fence(subject, cause));
     }
 
     boolean isFenced() {
@@ -242,8 +288,13 @@ final class ThrottledMessages {
     }
 
     void markPaid() {
-      isPaid = true;
-      onPaid.run();
+      advance(State.WAITING, State.PAID);
+    }
+
+    private void advance(State from, State to) {
+      if (state.compareAndSet(from, to)) {
+        onReady.run();
+      }
     }
 
     void release() {
@@ -254,10 +305,13 @@ final class ThrottledMessages {
       }
     }
 
-    Released decode() {
+    Released decode(Runnable onResults) {
       try {
         return new Released(
-            PublishBatchRequest.parseFrom(batch).getMessagesList(), firstSequence, decodedBytes);
+            PublishBatchRequest.parseFrom(batch).getMessagesList(),
+            firstSequence,
+            decodedBytes,
+            onResults);
       } catch (InvalidProtocolBufferException e) {
         throw new IllegalStateException("cannot decode messages that this node has encoded", e);
       }

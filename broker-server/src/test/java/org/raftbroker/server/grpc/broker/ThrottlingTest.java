@@ -142,7 +142,8 @@ final class ThrottlingTest {
 
   @Test
   void openStreamReportsThrottlingAndAdoptsTheLatestLimitOfItsProxy() throws Exception {
-    open(proxied("a", "0", "1"), "unordered").onNext(frame("x".repeat(200), 10));
+    open(proxied("a", "0", "1"), "unordered")
+        .onNext(frame("x".repeat(200), 10).toBuilder().setMaxWaitMillis(600_000).build());
     assertThat(responses.next().getThrottled()).isTrue();
 
     assertThat(
@@ -221,6 +222,26 @@ final class ThrottlingTest {
         .containsOnly("RATE_LIMITED");
     requests.onNext(frame("orders", 1).toBuilder().addResumedSubjects("orders").build());
     assertThat(take(1).get(0).getId()).isOne();
+  }
+
+  /**
+   * Regression test: the 1.3 libraries state no maximum wait. With a timeout below 25 s, all of
+   * their calls timed out, and were stored afterwards.
+   */
+  @Test
+  void withoutAMaximumWaitAMessageMayBeSlowButNoBacklogForms() throws Exception {
+    var requests = open(proxied("a", "0", "1000"), "unordered");
+    var slow = frameOfBytes("orders", 2_500).build();
+    node.holdPublishes();
+
+    Collections.nCopies(3, slow).forEach(requests::onNext);
+    Awaitility.await().atMost(TIMEOUT).until(() -> node.heldMessages() > 0);
+    node.releasePublishes();
+
+    // An earlier fence could also reject the first message, which has paid.
+    assertThat(take(3))
+        .map(result -> result.hasError() ? Rejection.of(result.getError()).reason() : "stored")
+        .containsExactly("stored", "RATE_LIMITED", "RATE_LIMITED");
   }
 
   /** Regression test: the stream used up its client's memory for uploads. */
