@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,6 +28,8 @@ import org.raftbroker.systemtests.support.Shell;
 class FaultReportTest {
   private static final String PAGE = "docs/reference/fault-report.md";
   private static final String PASSED = "3 0 0 1.5";
+  private static final List<String> VERSIONED =
+      List.of("pom.xml", "deploy/helm/Chart.yaml", "deploy/kustomize/embedded/rendered.yaml");
 
   @TempDir Path root;
 
@@ -44,7 +47,7 @@ class FaultReportTest {
     }
     write("test", "#!/bin/sh\necho \"$*\" >.test/arguments && cp -R .test/given .test/results");
     write("testing/lint", "#!/bin/sh\necho 'FAILED: java' && exit 1");
-    write("pom.xml", "<revision>1.0.0-SNAPSHOT</revision>");
+    copyWithVersion("99.0.0-SNAPSHOT");
     write("raft/src/main/java/Applier.java", "id = last + 1");
     write("raft/src/test/java/FirstTest.java", "");
     write("raft/src/test/java/SecondTest.java", "");
@@ -55,12 +58,13 @@ class FaultReportTest {
     run("git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -m a");
   }
 
+  /** Regression test: the manifests no longer quoted the image, so a release voided all results. */
   @Test
   void resultOutlivesChangesToDocumentsAndTheVersion() throws Exception {
     run("testing/fault-report tests");
 
     write("README.md", "new");
-    write("pom.xml", "<revision>1.0.0</revision>");
+    copyWithVersion("99.0.0");
 
     assertThat(run("testing/fault-report --check tests")).isEqualTo("passed: tests");
     assertFails("--check", "production: did not run");
@@ -125,6 +129,14 @@ class FaultReportTest {
     assertThat(root.resolve(PAGE))
         .content()
         .contains("Passed: 6 passed, 0 failed in 2 classes; steps repeated after a failure: 1");
+  }
+
+  private void copyWithVersion(String version) throws IOException, InterruptedException {
+    // A dependency may have the same version.
+    String current = "(?<!version>)" + Pattern.quote(Shell.run("bin/version"));
+    for (String file : VERSIONED) {
+      write(file, Files.readString(Repository.ROOT.resolve(file)).replaceAll(current, version));
+    }
   }
 
   private void assertFails(String arguments, String reason) {
