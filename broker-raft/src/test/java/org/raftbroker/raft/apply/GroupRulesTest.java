@@ -347,6 +347,33 @@ final class GroupRulesTest {
   }
 
   @Test
+  void groupThatReplacesAnotherDeletesItsRows() {
+    Group old = group(LogGroupSettings.newBuilder());
+    var letter = LogDeadLetter.newBuilder().setSubject(ORDERS.name()).setId(1).setAttempts(1);
+    apply(
+        new ReplaceGroup("g", 0, old),
+        new AdvanceGroup("g", old.epoch(), List.of(Step.deadLetter(letter.build()))));
+
+    apply(new ReplaceGroup("g", old.revision(), group(LogGroupSettings.newBuilder())));
+
+    assertThat(store().reader().cursor(old, ORDERS).isStarted()).isFalse();
+    assertThat(store().reader().deadLetter(old, ORDERS, 1)).isNull();
+  }
+
+  @Test
+  void scanSkipsSubjectsThatShareOnlyThePrefixOfAPattern() {
+    Subject paid = new Subject("bills.1.paid");
+    Subject sent = new Subject("bills.1.sent");
+    apply(new AppendBatch(List.of(expecting(paid, 0, "a"), expecting(sent, 0, "b"))));
+    Group group = group(LogGroupSettings.newBuilder().addSubjects("bills.*.paid"));
+
+    apply(new ReplaceGroup("g", 0, group));
+
+    assertThat(store().reader().pending(group, paid)).isNotNull();
+    assertThat(store().reader().pending(group, sent)).isNull();
+  }
+
+  @Test
   void conditionalPublishIsEvaluatedAtomicallyWithinItsBatch() {
     Subject unknown = SUBJECTS.get(1);
 
