@@ -7,6 +7,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -266,7 +267,7 @@ final class ThrottledMessages {
 
     boolean isOverdue(boolean blocksOtherSubjects) {
       boolean mustYield = blocksOtherSubjects && maxWait.total.compareTo(BULK_WAIT) < 0;
-      return switch (state.get()) {
+      return switch (Objects.requireNonNull(state.get())) {
         case WAITING, EXPIRING ->
             hasWaited(maxWait.total) || (mustYield && hasWaited(MAX_BLOCKING));
         case PAID -> false;
