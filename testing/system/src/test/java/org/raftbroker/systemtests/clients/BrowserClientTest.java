@@ -185,6 +185,8 @@ class BrowserClientTest {
   void allowedOriginReadsJsonResponsesAndErrors() {
     open(ALLOWED, envoy.uri("").toString(), "web.json");
 
+    // The first request goes alone. Whenever Chromium declines Envoy's request for a client
+    // certificate, it closes its other connections, including one that a request is about to use.
     List<String> responses =
         browser.texts(
             """
@@ -194,9 +196,8 @@ class BrowserClientTest {
           headers: { "content-type": "application/json", traceparent },
           body: JSON.stringify({ subject: "web.json", ...fields }),
         }).then(async (response) => `${response.status} ${await response.text()}`, String);
-        return Promise.all([
-          post("Publish", { body: "aGk=" }), post("Publish", { data: "aGk=" }), post("Fetch", { id: 9 }),
-        ]);
+        return post("Publish", { body: "aGk=" }).then((first) =>
+          Promise.all([first, post("Publish", { data: "aGk=" }), post("Fetch", { id: 9 })]));
         """,
             envoy.uri("/broker.Broker/").toString());
 
