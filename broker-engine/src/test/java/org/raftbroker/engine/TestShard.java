@@ -380,9 +380,12 @@ public final class TestShard
         changes -> {
           if (pendingSnapshots.get() > 0) {
             delivery.onSkippedAhead(shard.number());
-          } else if (!changes.messages().isEmpty()) {
+            return;
+          }
+          if (!changes.messages().isEmpty()) {
             delivery.onApplied(shard.number(), changes.messages());
           }
+          delivery.onChanged(shard.number(), changes);
         });
   }
 

@@ -15,6 +15,7 @@ public final class RecordedRequests implements RequestObserver {
   public final AtomicLong lastPublishNanos = new AtomicLong();
   public final AtomicInteger throttled = new AtomicInteger();
   public final AtomicInteger fetched = new AtomicInteger();
+  public final AtomicInteger delivered = new AtomicInteger();
   public final List<Failed> errors = Collections.synchronizedList(new ArrayList<>());
 
   public record Failed(String method, Status.Code code, String reason) {}
@@ -37,7 +38,9 @@ public final class RecordedRequests implements RequestObserver {
   }
 
   @Override
-  public void onDelivered(int messages, long frameBytes) {}
+  public void onDelivered(int messages, long frameBytes) {
+    delivered.addAndGet(messages);
+  }
 
   @Override
   public void onError(String method, Status.Code code, String reason) {

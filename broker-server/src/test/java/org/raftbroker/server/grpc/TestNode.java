@@ -159,7 +159,9 @@ public final class TestNode implements AutoCloseable {
     var matches =
         new PatternReader(
             new ReplicatedShards(shards.layout(), n -> replicas.get(n).shard), scheduler);
-    replicas.forEach(replica -> replica.deliverTo(ApplyListener.all(delivery, matches)));
+    ApplyListener readers = ApplyListener.all(delivery, matches);
+    ApplyListener listener = shardCount == 1 ? ApplyListener.all(readers, dispatchers) : readers;
+    replicas.forEach(replica -> replica.deliverTo(listener));
     var leaders = new LeaderRouter(id, shards, dispatchers, peers, scheduler);
     var groups = new GroupService(leaders, InstantSource.system());
     var patterns =

@@ -1,9 +1,11 @@
 package org.raftbroker.server.grpc.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
+import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
@@ -27,7 +29,9 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateGroupRequest;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.server.grpc.Received;
+import org.raftbroker.server.grpc.RecordedRequests;
 import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestNode;
 
@@ -70,6 +74,10 @@ final class ConsumeCallsTest {
     assertThat(result.hasError()).isFalse();
     assertThat(result.getToken()).isEqualTo(lease.getToken());
     assertThat(result.getId()).isEqualTo(1);
+    assertThat(node.requests.delivered).hasValue(1);
+    assertThat(node.requests.errors)
+        .map(RecordedRequests.Failed::reason)
+        .containsExactly("LEASE_LOST");
   }
 
   @Test
@@ -177,7 +185,39 @@ final class ConsumeCallsTest {
 
     assertThat(second.getBatchesList()).isEmpty();
     assertThat(second.getStatus().getInFlight()).isEqualTo(1);
+    assertThat(node.requests.delivered).hasValue(1);
     assertThat(isSettled(lease)).isTrue();
+  }
+
+  @Test
+  void cancelledStreamFreesItsQuotaAndLeavesTheGroup() throws Exception {
+    node.setTenants(
+        Tenant.newBuilder().setName("shop").addSubjects("jobs.>").setMaxSubscriptions(1).build());
+    consume(JOIN);
+    frames.next();
+    assertThat(Rejection.of(() -> pull(1)).reason()).isEqualTo("QUOTA_EXCEEDED");
+
+    frames.cancel();
+
+    await().ignoreException(StatusRuntimeException.class).until(() -> pull(100).hasStatus());
+    publish("jobs.a", 10);
+    assertThat(pull(5_000).getBatchesList()).hasSize(1);
+  }
+
+  @Test
+  void slowWorkerReceivesTheRestOnceItReads() throws Exception {
+    int jobs = WORKER.getConcurrency();
+    for (int i = 0; i < jobs; i++) {
+      publish("jobs." + i, 1 << 20);
+    }
+    Received<ConsumeRequest, ConsumeResponse> slow = Received.manual();
+    node.asyncBroker().consume(slow).onNext(JOIN);
+    await().until(() -> node.requests.delivered.get() > 0);
+    await().during(Duration.ofMillis(300)).until(() -> node.requests.delivered.get() < jobs);
+
+    slow.request(Integer.MAX_VALUE);
+
+    await().until(() -> node.requests.delivered.get() == jobs);
   }
 
   @Test
