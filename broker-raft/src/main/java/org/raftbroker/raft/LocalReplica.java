@@ -312,7 +312,10 @@ public final class LocalReplica implements ShardQueries {
     // completeTo, and does not appear to be missing. The state may be null, because retention may
     // have deleted the subject.
     SubjectState state = reader.subject(subject);
-    long head = state == null ? reader.retention().floor(subject) : state.lastId();
+    long head =
+        state == null
+            ? reader.consistently(subject, view -> headOrFloor(view, subject))
+            : state.lastId();
     List<StoredMessage> messages = reader.read(subject, fromId, maxBytes);
     long bytes = 0;
     for (StoredMessage message : messages) {
@@ -320,6 +323,12 @@ public final class LocalReplica implements ShardQueries {
     }
     return new MessageRange(
         messages, bytes < maxBytes ? head : messages.get(messages.size() - 1).id());
+  }
+
+  /** Needs a consistent view, because the ID floor can pass the head once the subject exists. */
+  private static long headOrFloor(ShardReader view, Subject subject) {
+    SubjectState state = view.subject(subject);
+    return state == null ? view.retention().floor(subject) : state.lastId();
   }
 
   @Override

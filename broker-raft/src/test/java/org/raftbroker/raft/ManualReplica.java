@@ -12,6 +12,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -41,6 +42,15 @@ final class ManualReplica
   private final TestStore store;
 
   ManualReplica(int number, TestStore store, Scheduler timer, @Nullable SharedArchive archive) {
+    this(number, store, store.reader(), timer, archive);
+  }
+
+  ManualReplica(
+      int number,
+      TestStore store,
+      ShardReader reader,
+      Scheduler timer,
+      @Nullable SharedArchive archive) {
     this.store = store;
     var shared =
         new ReplicatedShard.Context(
@@ -54,7 +64,7 @@ final class ManualReplica
             5_000,
             archive,
             this);
-    shard = new ReplicatedShard(number, this, store.reader(), this, shared);
+    shard = new ReplicatedShard(number, this, reader, this, shared);
   }
 
   @Override
