@@ -236,9 +236,12 @@ final class ShardArchiver {
     }
     long upToIndex = runs.get(runs.size() - 1).logIndex();
     List<StoredMessage> kept = messages.stream().filter(this::isKept).toList();
+    // At every level, this also waits until the last entry is fully applied. Otherwise, the catalog
+    // could receive a subject's cached state from before that entry.
+    long recoveryPointMillis = recoveryPointMillis(upToIndex);
     if (isTiered()) {
       resynchronizer.check();
-      resynchronizer.beforeWrite(upToIndex, recoveryPointMillis(upToIndex));
+      resynchronizer.beforeWrite(upToIndex, recoveryPointMillis);
     }
     Receipt receipt =
         ArchiveException.join(
