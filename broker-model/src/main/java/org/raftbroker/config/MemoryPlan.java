@@ -4,8 +4,9 @@ import static org.raftbroker.config.ConfigSection.MIB;
 
 /**
  * The division of a node's memory, in bytes. Each budget is for the whole node, regardless of the
- * shard count. The heap budgets add up to at most seven eighths of the heap, and fit into its old
- * generation; the rest is for the JVM's and the libraries' own objects, and for garbage.
+ * shard count. The heap budgets add up to at most seven eighths of the heap; the rest is for the
+ * JVM's and the libraries' own objects, and for garbage. They also fit into the old generation,
+ * unless the settings exceed {@link #maxAdvisableSettings}.
  *
  * @param settings the three budgets that an operator can set: the log cache, the subscription cache
  *     and the pending publishes
@@ -46,8 +47,9 @@ public record MemoryPlan(
   public static MemoryPlan of(long heapBytes, long oldBytes, long settings, boolean hasArchive) {
     int archive = hasArchive ? ARCHIVE : 0;
     int archiveReads = hasArchive ? ARCHIVE_READS : 0;
+    long counted = Math.min(settings, maxAdvisableSettings(heapBytes, oldBytes));
     long unit =
-        (plannedBytes(heapBytes, oldBytes) - settings)
+        (plannedBytes(heapBytes, oldBytes) - counted)
             / (STORE + GROUPS + PAYLOADS + archive + archiveReads + CONNECTIONS + CALLS);
     return new MemoryPlan(
         settings,
@@ -65,8 +67,14 @@ public record MemoryPlan(
     return Math.min(heapBytes / 8 * 7, oldBytes / 16 * 15);
   }
 
-  public static long maxSettings(long heapBytes, long oldBytes) {
-    return Math.min(heapBytes / 3 * 2, plannedBytes(heapBytes, oldBytes) / 5 * 4);
+  /** Returns the largest total of the settings with which all budgets fit into the heap. */
+  public static long maxSettings(long heapBytes) {
+    return heapBytes / 3 * 2;
+  }
+
+  /** Like {@link #maxSettings}, for the old generation. */
+  public static long maxAdvisableSettings(long heapBytes, long oldBytes) {
+    return Math.min(maxSettings(heapBytes), plannedBytes(heapBytes, oldBytes) / 5 * 4);
   }
 
   public static long defaultLog(long heapBytes) {

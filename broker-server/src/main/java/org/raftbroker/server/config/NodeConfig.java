@@ -162,14 +162,14 @@ public record NodeConfig(
    * log replay after a crash, so larger values could cause a crash loop.
    */
   private void checkMemory(ConfigSection yaml) {
-    if (memory().settings() > MemoryPlan.maxSettings(HEAP_BYTES, OLD_BYTES)) {
+    if (memory().settings() > MemoryPlan.maxSettings(HEAP_BYTES)) {
       yaml.section("raft")
           .problem(
               "logMemoryBytes",
               "totals %s MiB with delivery.tailBytes and groupCommit.maxPendingBytes, but the heap allows %s MiB; lower them, or increase BROKER_MEMORY"
                   .formatted(
                       memory().settings() / ConfigSection.MIB,
-                      MemoryPlan.maxSettings(HEAP_BYTES, OLD_BYTES) / ConfigSection.MIB));
+                      MemoryPlan.maxSettings(HEAP_BYTES) / ConfigSection.MIB));
     }
     if (store.writeBufferBytes() > HEAP_BYTES / 2) {
       yaml.section("store")
@@ -222,6 +222,15 @@ public record NodeConfig(
               "each shard has %s replicas (cluster.replicas, or all of cluster.members), which"
                   + " tolerate no more failures than %s; add or remove one",
               copies, copies - 1));
+    }
+    long advisableBytes = MemoryPlan.maxAdvisableSettings(HEAP_BYTES, OLD_BYTES);
+    if (memory().settings() > advisableBytes) {
+      warnings.add(
+          String.format(
+              "raft.logMemoryBytes, delivery.tailBytes and groupCommit.maxPendingBytes total %s MiB,"
+                  + " so garbage collection may pause the node under load; lower them to %s MiB, or"
+                  + " increase BROKER_MEMORY",
+              memory().settings() / ConfigSection.MIB, advisableBytes / ConfigSection.MIB));
     }
     if (security.insecure()) {
       warnings.add(

@@ -23,7 +23,8 @@ final class MemoryPlanTest {
         MemoryPlan.defaultLog(heap)
             + MemoryPlan.defaultTail(heap)
             + MemoryPlan.defaultPublishes(heap);
-    for (long settings : List.of(17L << 20, defaults, MemoryPlan.maxSettings(heap, old))) {
+    long advisable = MemoryPlan.maxAdvisableSettings(heap, old);
+    for (long settings : List.of(17L << 20, defaults, advisable, MemoryPlan.maxSettings(heap))) {
       MemoryPlan plan = MemoryPlan.of(heap, old, settings, hasArchive);
 
       assertThat(
@@ -36,11 +37,22 @@ final class MemoryPlanTest {
                   + plan.connections()
                   + plan.calls())
           .isLessThanOrEqualTo(heap / 8 * 7)
-          .isLessThan(old);
+          .isLessThan(settings <= advisable ? old : heap);
       assertThat(plan.calls() * 5 / 4 + plan.responses() * 3 / 2)
           .as("the hard limits, against the launcher's allowance for network buffers")
           .isLessThan(heap * 3 / 4);
     }
+  }
+
+  @Test
+  void settingsBeyondTheOldGenerationDoNotStarveTheOtherBudgets() {
+    long heap = 216 << 20;
+    long old = 168 << 20;
+
+    assertThat(MemoryPlan.of(heap, old, MemoryPlan.maxSettings(heap), true))
+        .usingRecursiveComparison()
+        .ignoringFields("settings")
+        .isEqualTo(MemoryPlan.of(heap, old, MemoryPlan.maxAdvisableSettings(heap, old), true));
   }
 
   @Test

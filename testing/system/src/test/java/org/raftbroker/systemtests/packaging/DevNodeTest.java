@@ -143,6 +143,16 @@ class DevNodeTest {
         .contains("store.blockCacheBytes = " + cache, "delivery.tailBytes = " + tail);
   }
 
+  @Test
+  void startsWithAWarningIfTheMemorySettingsExceedTheOldGeneration() throws Exception {
+    String settings = "env BROKER_MEMORY=1GiB BROKER_GROUPCOMMIT_MAXPENDINGBYTES=128MiB ";
+
+    try (Shell node = Shell.start(settings + withTemporaryFilesHere())) {
+      assertThat(Shell.run(brokerctl(node) + "publish orders hello")).isEqualTo("1");
+      assertThat(node.printed()).contains("garbage collection may pause the node");
+    }
+  }
+
   private String withTemporaryFilesHere() {
     return "env BROKER_JAVA_OPTS=-Djava.io.tmpdir=" + directory + " " + DEV;
   }
