@@ -5,7 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
@@ -190,6 +192,29 @@ final class ConsumeCallsTest {
   }
 
   @Test
+  void pullThatIsCancelledDuringItsResponseReleasesItsMessages() {
+    publish("jobs.a", 1 << 20);
+    ManagedChannel narrow =
+        NettyChannelBuilder.forAddress("127.0.0.1", node.port())
+            .usePlaintext()
+            .flowControlWindow(64 << 10)
+            .build();
+    try {
+      Received<PullRequest, PullResponse> unread = Received.manual();
+      BrokerGrpc.newStub(narrow).pull(pullRequest(5_000), unread);
+      await().until(() -> node.requests.delivered.get() == 1);
+
+      unread.cancel();
+
+      assertThat(pull(5_000).getBatchesList())
+          .singleElement()
+          .matches(batch -> batch.getMessages(0).getLease().getAttempt() == 1);
+    } finally {
+      narrow.shutdownNow();
+    }
+  }
+
+  @Test
   void cancelledStreamFreesItsQuotaAndLeavesTheGroup() throws Exception {
     node.setTenants(
         Tenant.newBuilder().setName("shop").addSubjects("jobs.>").setMaxSubscriptions(1).build());
@@ -242,8 +267,11 @@ final class ConsumeCallsTest {
   }
 
   private PullResponse pull(long waitMillis) {
-    return node.broker()
-        .pull(PullRequest.newBuilder().setGroup("jobs").setWaitMillis(waitMillis).build());
+    return node.broker().pull(pullRequest(waitMillis));
+  }
+
+  private static PullRequest pullRequest(long waitMillis) {
+    return PullRequest.newBuilder().setGroup("jobs").setWaitMillis(waitMillis).build();
   }
 
   private boolean isSettled(Lease lease) {
