@@ -61,6 +61,9 @@ _STALLED_SHARE = 1 / 6
 
 _RESULTS = ("publish-results", "unordered")
 
+_ACCEPTANCE_WAIT = 0.25
+"""Limits how long the first frame waits for a node to accept the stream. Nodes before 1.3 do not report that."""
+
 _LEADER_WAIT, _LEADER_WAIT_INTERVAL = 0.5, 10.0
 """To switch to the leader without resending, a publisher stops sending until all results have arrived. These values
 limit how long and how often it waits."""
@@ -290,6 +293,7 @@ class Publisher:
         try:
             async with asyncio.timeout(self._allowance()) as self._silence:
                 self._accepted = _RESULTS in iter(await stream.initial_metadata())
+                self._signal()
                 while (response := await stream.read()) is not grpc.aio.EOF:
                     if self._settle(response, node):
                         return
@@ -324,6 +328,11 @@ class Publisher:
 
     async def _write(self, stream: _Stream) -> None:
         await stream.wait_for_connection()  # until then, messages can be withdrawn
+        # A write that coincides with the stream's rejection would hide the status, and leave the outcome unknown.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_ACCEPTANCE_WAIT):
+                while not self._accepted:
+                    await self._await_signal()
         while True:
             await (stream.write(frame) if (frame := self._next_frame()) else self._await_signal())
 

@@ -42,6 +42,8 @@ class FakeNode(BrokerServicer):
         self, requests: Iterator[broker.PublishStreamRequest], context: grpc.ServicerContext
     ) -> Iterator[broker.PublishStreamResponse]:
         token = dict(context.invocation_metadata())["authorization"].removeprefix("Bearer ")
+        if token == "unknown":
+            context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
         for request in requests:
             if token in ("revoked", "expired"):
                 yield broker.PublishStreamResponse(results=[{"id": 1}])
@@ -97,6 +99,17 @@ def test_only_an_invalid_token_fails_all_messages(addresses: list[str], token: s
             return await asyncio.gather(*answers, return_exceptions=True)
 
     assert sum(isinstance(result, BrokerError) for result in asyncio.run(publish())) == failures
+
+
+def test_a_failed_write_does_not_hide_that_a_stream_was_rejected(addresses: list[str]) -> None:
+    async def publish() -> None:
+        async with Client(addresses, token=lambda: "unknown") as client:
+            for _ in range(200):  # the rejection races with the first write
+                with pytest.raises(BrokerError, match="UNAUTHENTICATED") as rejection:
+                    await client.publish("orders", "x")
+                assert not rejection.value.may_have_happened
+
+    asyncio.run(publish())
 
 
 def test_close_returns_after_all_tasks_are_cancelled() -> None:

@@ -227,7 +227,9 @@ class ClientResilienceTest {
     proxy.disconnect();
 
     awaitOutcome(clients, subject, 2, "unknown");
-    assertOutcome(clients, subject, 3, "rejected");
+    for (int tag = 100; tag < 200; tag++) { // the rejection races with the first write
+      assertOutcome(clients, subject, tag, "rejected");
+    }
   }
 
   @Test
