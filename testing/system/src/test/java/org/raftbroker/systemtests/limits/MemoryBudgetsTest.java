@@ -16,10 +16,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,7 +34,6 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.Worker;
@@ -97,37 +98,64 @@ class MemoryBudgetsTest {
           .until(cluster.node(n)::log, log -> log.contains("open calls exceed"));
     }
 
-    List<Future<PublishResponse>> publishes = new ArrayList<>();
+    List<Publisher> publishers = new ArrayList<>();
     for (int i = 0; i < cluster.size() * CLIENTS; i++) {
-      var stub =
-          BrokerGrpc.newFutureStub(connect(cluster, 1 + i % cluster.size(), CLIENTS + i))
-              .withDeadlineAfter(TIMEOUT);
+      Channel channel = connect(cluster, 1 + i % cluster.size(), CLIENTS + i);
       for (int subject = 0; subject < 16; subject++) {
-        publishes.add(
-            stub.publish(
-                PublishRequest.newBuilder().setSubject("large." + subject).setBody(MIB).build()));
+        publishers.add(new Publisher(channel, "large." + subject));
       }
     }
 
-    Awaitility.await()
-        .pollInterval(Duration.ofSeconds(1))
-        .atMost(TIMEOUT.multipliedBy(2))
-        .until(
-            () -> {
-              IntStream.rangeClosed(1, cluster.size()).forEach(n -> sample(cluster.node(n), peaks));
-              return publishes.stream().allMatch(Future::isDone);
-            });
+    // The full call budget sheds most of a burst, and the rest may not fill the publish budget.
+    ConditionFactory polling =
+        Awaitility.await().pollInterval(Duration.ofSeconds(1)).atMost(TIMEOUT.multipliedBy(2));
+    polling.untilAsserted(
+        () -> {
+          publishers.forEach(Publisher::publishIfIdle);
+          sample(cluster, peaks);
+          assertThat(peaks.get("broker_unread_bytes")).as("unread").isGreaterThan(32L << 20);
+          assertThat(peaks.get("broker_publishes_waiting")).as("waiting").isPositive();
+        });
+    polling.until(
+        () -> {
+          sample(cluster, peaks);
+          return publishers.stream().allMatch(Publisher::isIdle);
+        });
 
     System.out.println("all budgets: " + peaks);
     assertThat(peaks.get("resident")).isLessThan(768L << 20);
-    assertThat(peaks.get("broker_unread_bytes")).isGreaterThan(32L << 20);
-    assertThat(peaks.get("broker_publishes_waiting")).isPositive();
     for (int n = 1; n <= cluster.size(); n++) {
       assertThat(cluster.node(n).log()).doesNotContain("OutOfMemory", "OutOfDirectMemory");
     }
     disconnect();
     cluster.awaitAllReplicas();
     assertThat(first.publish("afterwards", "x")).isOne();
+  }
+
+  /** Has at most one publish of 1 MiB open. */
+  private static final class Publisher {
+    private final BrokerGrpc.BrokerFutureStub broker;
+    private final PublishRequest request;
+    private Future<?> latest = CompletableFuture.completedFuture(null);
+
+    Publisher(Channel channel, String subject) {
+      broker = BrokerGrpc.newFutureStub(channel);
+      request = PublishRequest.newBuilder().setSubject(subject).setBody(MIB).build();
+    }
+
+    void publishIfIdle() {
+      if (isIdle()) {
+        latest = broker.withDeadlineAfter(TIMEOUT).publish(request);
+      }
+    }
+
+    boolean isIdle() {
+      return latest.isDone();
+    }
+  }
+
+  private static void sample(LocalCluster cluster, Map<String, Long> peaks) {
+    IntStream.rangeClosed(1, cluster.size()).forEach(n -> sample(cluster.node(n), peaks));
   }
 
   private static void sample(BrokerProcess node, Map<String, Long> peaks) {
