@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"raftbroker.org/raftbroker/contract"
@@ -37,6 +38,24 @@ func TestFlushReportsUnreadFailuresOnce(t *testing.T) {
 	if err := client.Close(); err != nil {
 		t.Errorf("Close() = %v, want nil", err)
 	}
+}
+
+// connectTo serves a node until the test ends, and returns a client of it.
+func connectTo(t *testing.T, node contract.BrokerServer) *Client {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	contract.RegisterBrokerServer(server, node)
+	go server.Serve(listener)
+	t.Cleanup(server.Stop)
+	client, err := New(listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = client.Close() })
+	return client
 }
 
 // rejectingNode ends its streams with an error. If it responds first, it accepts all messages of later streams.
@@ -72,20 +91,8 @@ func TestOnlyAnInvalidTokenFailsAllMessages(t *testing.T) {
 		failures int
 	}{"invalid": {codes.Unauthenticated, 10}, "revoked": {codes.Unauthenticated, 0}, "expired": {codes.Unavailable, 0}} {
 		t.Run(token, func(t *testing.T) {
-			listener, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
 			node := &rejectingNode{code: test.code, respondsFirst: token != "invalid", published: make(chan struct{})}
-			server := grpc.NewServer()
-			contract.RegisterBrokerServer(server, node)
-			go server.Serve(listener)
-			defer server.Stop()
-			client, err := New(listener.Addr().String())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer client.Close()
+			client := connectTo(t, node)
 
 			publisher := client.NewPublisher()
 			var messages []*Pending
@@ -104,6 +111,33 @@ func TestOnlyAnInvalidTokenFailsAllMessages(t *testing.T) {
 				t.Errorf("%d messages failed, want %d", failures, test.failures)
 			}
 		})
+	}
+}
+
+// slowlyFailingNode ends its streams after the first retry delay.
+type slowlyFailingNode struct {
+	contract.UnimplementedBrokerServer
+	accepts bool
+}
+
+func (n *slowlyFailingNode) PublishStream(stream contract.Broker_PublishStreamServer) error {
+	if n.accepts {
+		_ = stream.SendHeader(metadata.Pairs(resultsHeader, "unordered"))
+	}
+	time.Sleep(firstPause)
+	return status.Error(codes.Unavailable, "")
+}
+
+func TestDurationOfAStreamCountsAsBackoffUnlessItWasAccepted(t *testing.T) {
+	for _, accepts := range []bool{false, true} {
+		client := connectTo(t, &slowlyFailingNode{accepts: accepts})
+		client.nodes.answered.Store(true)
+		p := &Publisher{client: client, ctx: t.Context(), outbox: newOutbox(), retries: newRetries(client.nodes)}
+		p.outbox.add(&Pending{request: &contract.PublishRequest{}, publisher: p, giveUpAt: time.Now().Add(time.Hour)})
+
+		if pause := p.attempt(); (pause > 0) != accepts {
+			t.Errorf("accepted: %t, but the pause is %s", accepts, pause)
+		}
 	}
 }
 

@@ -328,6 +328,9 @@ func (p *Publisher) attempt() time.Duration {
 		}
 	}
 	pause := p.retries.pauseAfter(failure)
+	if failure.isOutage() && !p.accepted {
+		pause = max(0, pause-time.Since(began)) // the time spent connecting counts as backoff
+	}
 	if p.retries.shouldFailFast() || !(p.retries.mayRetry(failure) || p.outbox.hasStored) {
 		p.outbox.failAll(failure)
 		p.retries, pause = newRetries(p.client.nodes), 0

@@ -283,7 +283,10 @@ export class Publisher {
         this.nodes.prefer(this.address);
       }
     }
-    const millis = this.retries.pauseAfter(failure);
+    let millis = this.retries.pauseAfter(failure);
+    if (failure.isOutage && !this.accepted) {
+      millis = Math.max(0, millis - (now - began)); // the time spent connecting counts as backoff
+    }
     if ((this.retries.mayRetry(failure) || this.outbox.hasStored) && !this.retries.shouldFailFast) {
       return millis;
     }

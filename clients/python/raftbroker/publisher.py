@@ -276,6 +276,8 @@ class Publisher:
                 if now - self._silent_at < _SILENCE_MEMORY:
                     self._nodes.prefer(node.address)
             pause = self._retries.pause_after(failure)
+            if failure.is_outage and not self._accepted:
+                pause = max(0, pause - (now - began))  # the time spent connecting counts as backoff
             if (self._retries.may_retry(failure) or self._outbox.has_stored) and not self._retries.should_fail_fast:
                 return pause
             self._outbox.fail_all(failure)

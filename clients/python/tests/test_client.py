@@ -18,8 +18,11 @@ from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSetti
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServicer_to_server
 from raftbroker.failures import Receipt
+from raftbroker.node import Node
 from raftbroker.outbox import Outbox, Pending
+from raftbroker.publisher import Publisher
 from raftbroker.requests import Requests
+from raftbroker.retries import FIRST_PAUSE
 
 NOBODY = ["127.0.0.1:1"]
 
@@ -44,6 +47,11 @@ class FakeNode(BrokerServicer):
         token = dict(context.invocation_metadata())["authorization"].removeprefix("Bearer ")
         if token == "unknown":
             context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
+        if token == "accepted-slowly-failing":
+            context.send_initial_metadata([("publish-results", "unordered")])
+        if token.endswith("slowly-failing"):
+            time.sleep(FIRST_PAUSE)
+            context.abort(grpc.StatusCode.UNAVAILABLE, "")
         for request in requests:
             if token in ("revoked", "expired"):
                 yield broker.PublishStreamResponse(results=[{"id": 1}])
@@ -110,6 +118,28 @@ def test_a_failed_write_does_not_hide_that_a_stream_was_rejected(addresses: list
                 assert not rejection.value.may_have_happened
 
     asyncio.run(publish())
+
+
+@pytest.mark.parametrize(("token", "pauses"), [("slowly-failing", False), ("accepted-slowly-failing", True)])
+def test_duration_of_a_stream_counts_as_backoff_unless_it_was_accepted(
+    addresses: list[str], monkeypatch: pytest.MonkeyPatch, token: str, pauses: bool
+) -> None:
+    tokens, seconds, attempt = [token], [], Publisher._attempt
+
+    async def record(publisher: Publisher, node: Node) -> float:
+        publisher._nodes.answered = True
+        seconds.append(await attempt(publisher, node))
+        tokens.append("valid")
+        return seconds[-1]
+
+    async def publish() -> None:
+        async with Client(addresses, token=lambda: tokens[-1]) as client:
+            await client.publish("orders", "x")
+
+    monkeypatch.setattr(Publisher, "_attempt", record)
+    asyncio.run(publish())
+
+    assert (seconds[0] > 0) == pauses
 
 
 def test_close_returns_after_all_tasks_are_cancelled() -> None:
