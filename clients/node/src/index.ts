@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import type { Interceptor } from "@connectrpc/connect";
+import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { CommonClient } from "./client.js";
 import { ConsumeWorker } from "./consume.js";
@@ -110,13 +110,39 @@ const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 // being sent.
 const MEMORY = { maxSessionMemory: 4_096 };
 
-/**
- * A session manager that handles late HTTP/2 session errors. A session may emit an error after it
- * has been closed, and an unhandled error would crash the process.
- */
+// After a failure, a connection attempt that takes this long is restarted. The last attempt has no limit, so that a
+// slow link still works.
+const STALLED_MILLIS = 1_000;
+const MAX_RESTARTS = 3;
+
+/** A session manager that can restart stalled connection attempts, and handles late session errors. */
 class Sessions extends Http2SessionManager {
+  private restarts = 0;
+
+  /** Resolves when the session is connected. */
+  async open(): Promise<void> {
+    for (let known = this.restarts; (await this.connect()) === "error"; known = this.restarts) {
+      if (known === this.restarts) {
+        throw this.error() ?? new ConnectError("cannot connect", Code.Unavailable);
+      }
+    }
+  }
+
+  /** A load balancer may route a connection to a dead machine, and the next one to a healthy node. */
+  restartIfStalled(): void {
+    setTimeout(() => {
+      if (this.state() === "connecting" && this.restarts < MAX_RESTARTS) {
+        this.restarts++;
+        this.abort(new ConnectError("the connection attempt has stalled", Code.Unavailable));
+        this.restartIfStalled();
+      }
+    }, STALLED_MILLIS).unref();
+  }
+
   override async request(...request: Parameters<Http2SessionManager["request"]>) {
+    await this.open();
     const stream = await super.request(...request);
+    // A session may emit an error after it has been closed, and an unhandled error would crash the process.
     stream.session?.off("error", reportedByCalls).on("error", reportedByCalls);
     // An idle publish stream must not keep the process alive. Whatever awaits a response has a timer that does.
     stream.session?.unref();
@@ -142,12 +168,16 @@ function node(
   interceptors: Interceptor[],
   tls: Tls | undefined,
   lookup = rotatingLookup(),
+  isRenewed = false,
 ): Node {
   if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
     throw new TypeError(`"${address}" is not HOST:PORT; pass each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
   const session = new Sessions(baseUrl, KEEPALIVE, readingFiles({ ...MEMORY, ...tls, lookup }));
+  if (isRenewed) {
+    session.restartIfStalled();
+  }
   return {
     address,
     transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),
@@ -158,12 +188,8 @@ function node(
       }
       return state === "open" || state === "idle";
     },
-    async connect() {
-      if ((await session.connect()) === "error") {
-        throw session.error() ?? new Error("cannot connect");
-      }
-    },
+    connect: () => session.open(),
     close: () => session.abort(),
-    renewed: () => node(address, interceptors, tls, lookup),
+    renewed: () => node(address, interceptors, tls, lookup, true),
   };
 }

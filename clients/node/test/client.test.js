@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http2";
+import { createServer as createTcpServer } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { ConnectError } from "@connectrpc/connect";
@@ -83,6 +84,42 @@ test("a process exits once its unawaited publishes are finished, and fails if th
   assert.deepEqual(stored, ["a", "b"]);
   await assert.rejects(run(NOBODY[0]), { code: 1, stderr: /UNAVAILABLE/ });
 });
+
+test("restarts a stalled connection attempt after a failure", { timeout: 60_000 }, async (t) => {
+  let stalled;
+  const server = createTcpServer((socket) => {
+    stalled ??= socket.resume();
+    if (socket !== stalled) {
+      socket.resetAndDestroy();
+    }
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { nodes } = new Client([`127.0.0.1:${server.address().port}`], { tls: {} });
+  const node = nodes.current.renewed();
+  t.after(() => {
+    node.close();
+    server.close();
+  });
+
+  await Promise.all([
+    assert.rejects(node.connect(), /ECONNRESET/),
+    assert.rejects(
+      node.transport.unary(Broker.method.fetch, undefined, undefined, {}, {}),
+      /ECONNRESET/,
+    ),
+  ]);
+});
+
+for (const accepted of [false, true]) {
+  test(`a stream's duration counts as backoff unless it was accepted: ${accepted}`, () => {
+    const client = new Client(NOBODY);
+    client.nodes.answered = true;
+    const publisher = Object.assign(client.publisher(), { accepted });
+    const failure = BrokerError.local(NOBODY[0], Code.Unavailable, "");
+
+    assert.equal(publisher.onBroken(failure, performance.now() - 100) > 0, accepted);
+  });
+}
 
 test("limits unfinished publishes", async () => {
   const client = new Client(NOBODY);
