@@ -40,7 +40,7 @@
 
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
-    <revision>1.4.0</revision>
+    <revision>1.5.0-SNAPSHOT</revision>
     <!-- Which tests Maven runs, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!(slow | fuzz)</tests.tags>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
