@@ -104,7 +104,7 @@ spec:
         - secretRef:
             name: broker-secrets
             optional: true
-        image: raftbroker:1.4.0
+        image: raftbroker:1.5.0-SNAPSHOT
         imagePullPolicy: IfNotPresent
         lifecycle:
           preStop:
@@ -193,7 +193,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        image: raftbroker:1.4.0
+        image: raftbroker:1.5.0-SNAPSHOT
         imagePullPolicy: IfNotPresent
         name: own-name
         resources:
@@ -212,7 +212,7 @@ spec:
         - cp
         - /opt/raftbroker/proto/raftbroker.protoset
         - /etc/envoy-contract/
-        image: raftbroker:1.4.0
+        image: raftbroker:1.5.0-SNAPSHOT
         imagePullPolicy: IfNotPresent
         name: contract
         resources:
