@@ -532,7 +532,8 @@ public final class TestShard
         null,
         store.reader().archive(),
         false,
-        List.of("n1"));
+        List.of("n1"),
+        null);
   }
 
   @Override

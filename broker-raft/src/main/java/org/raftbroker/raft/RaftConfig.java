@@ -25,11 +25,12 @@ import org.raftbroker.config.ConfigSection;
  *     their size; fixed at 200,000. A restart replays at most this many entries, however small they
  *     are. With many shards, snapshots are taken sooner, because the per-entry metadata must fit in
  *     a quarter of {@code logMemoryBytes}
- * @param keepEntries maximum number of entries retained before a snapshot, so that a slightly
- *     lagging follower does not need the whole store; fixed at 2,000. Their size is limited to a
- *     quarter of {@code snapshotEveryBytes}
- * @param catchUpBytesPerSecond maximum total rate at which this node receives data for learners; 8
- *     MiB to 64 GiB, default 64 MiB. Leaves the remaining disk and network bandwidth for publishing
+ * @param keepEntries maximum number of entries kept before a snapshot even if no replica or backup
+ *     is known to need them; fixed at 2,000. Their size is limited to a quarter of {@code
+ *     snapshotEveryBytes}
+ * @param catchUpBytesPerSecond maximum total rate at which this node receives snapshots, and log
+ *     entries for learners; 1 MiB to 64 GiB, default 64 MiB. Leaves the remaining disk and network
+ *     bandwidth for publishing
  */
 public record RaftConfig(
     Duration electionTimeout,
@@ -44,13 +45,14 @@ public record RaftConfig(
           Duration.ofMillis(700), 2 * MIB, 96L * MIB, 256L * MIB, 200_000, 2_000, 64L * MIB);
 
   /**
-   * Returns this configuration with the snapshot intervals capped at the given bytes and entries.
+   * Returns the share of one of a node's replicas, with the snapshot intervals capped at the given
+   * bytes and entries.
    */
-  public RaftConfig within(long bytes, int entries) {
+  public RaftConfig share(int replicas, long bytes, int entries) {
     return new RaftConfig(
         electionTimeout,
         segmentBytes,
-        logMemoryBytes,
+        logMemoryBytes / replicas,
         Math.min(snapshotEveryBytes, bytes),
         Math.min(snapshotEveryEntries, entries),
         keepEntries,
@@ -75,6 +77,6 @@ public record RaftConfig(
         snapshotEveryBytes,
         DEFAULT.snapshotEveryEntries,
         DEFAULT.keepEntries,
-        yaml.bytes("catchUpBytesPerSecond", DEFAULT.catchUpBytesPerSecond, 8L * MIB, 64 * GIB));
+        yaml.bytes("catchUpBytesPerSecond", DEFAULT.catchUpBytesPerSecond, MIB, 64 * GIB));
   }
 }

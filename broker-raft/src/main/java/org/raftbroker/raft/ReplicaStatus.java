@@ -12,6 +12,7 @@ import org.raftbroker.storage.ArchiveState;
  * @param problem why the replica is out of service or cannot keep up, or null if it is healthy
  * @param isPruning whether the store still contains subjects that a split moved to another shard
  * @param voters the voters in the replica's newest Raft configuration
+ * @param catchUp the progress of a replica that is catching up, or null
  */
 public record ReplicaStatus(
     int shard,
@@ -26,7 +27,8 @@ public record ReplicaStatus(
     @Nullable String problem,
     ArchiveState archive,
     boolean isPruning,
-    List<String> voters) {
+    List<String> voters,
+    @Nullable CatchUpStatus catchUp) {
   public enum Role {
     /** This node has no replica, not even a learner. */
     ABSENT,
@@ -54,7 +56,8 @@ public record ReplicaStatus(
         null,
         ArchiveState.NONE,
         false,
-        List.of());
+        List.of(),
+        null);
   }
 
   public boolean isAbsent() {

@@ -1,8 +1,10 @@
 package org.raftbroker.server;
 
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
@@ -12,12 +14,17 @@ import org.raftbroker.raft.Shards;
  * Until then, a rolling restart must not continue with the next node, because that node may be
  * needed for a majority.
  *
- * <p>One thread at a time calls {@link #check()}; the other methods are thread-safe.
+ * <p>A node that falls far behind later is behind again, unless it is still ready and up to date in
+ * another shard. Under overload, every node may trail in some shard, and all of them would become
+ * unready.
+ *
+ * <p>One thread at a time calls {@link #check}; the other methods are thread-safe.
  */
 final class CatchUp {
   private final Set<Shard> behind = ConcurrentHashMap.newKeySet();
   private final Set<Shard> asking = ConcurrentHashMap.newKeySet();
   private final Predicate<Shard> lacksVote;
+  private final Shards shards;
 
   /**
    * Tracks all shards. {@code lacksVote} tests whether this node should be a voter of a shard but
@@ -25,11 +32,17 @@ final class CatchUp {
    */
   CatchUp(Shards shards, Predicate<Shard> lacksVote) {
     this.lacksVote = lacksVote;
+    this.shards = shards;
     behind.addAll(shards.all());
   }
 
   /** Checks the shards that are still behind. Call periodically. */
-  void check() {
+  void check(boolean isReady) {
+    List<Shard> farBehind =
+        shards.all().stream().<Shard>map(shard -> shard).filter(CatchUp::isFarBehind).toList();
+    if (!isReady || farBehind.size() == shards.all().size()) {
+      behind.addAll(farBehind);
+    }
     for (Shard shard : behind) {
       if (asking.add(shard)) {
         var unused =
@@ -38,13 +51,24 @@ final class CatchUp {
                 .readBarrier()
                 .whenComplete(
                     (done, failure) -> {
-                      if (failure == null && !lacksVote.test(shard)) {
+                      if (failure == null && !lacksVote.test(shard) && !isFarBehind(shard)) {
                         behind.remove(shard);
                       }
                       asking.remove(shard);
                     });
       }
     }
+  }
+
+  /** A learner does not count, because other nodes serve the shard until it is a voter. */
+  private static boolean isFarBehind(Shard shard) {
+    if (shard.status().servesLocally()) {
+      return false; // checked first, because replica() may block on the disk
+    }
+    ReplicaStatus status = shard.status().replica();
+    return status.role() != ReplicaStatus.Role.LEARNER
+        && status.catchUp() != null
+        && status.catchUp().isFarBehind();
   }
 
   boolean isBehind(Shard shard) {

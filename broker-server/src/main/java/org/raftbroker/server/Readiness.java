@@ -100,7 +100,7 @@ final class Readiness {
   }
 
   private synchronized boolean check() {
-    catchUp.check();
+    catchUp.check(wasReady);
     NodeHealth now = health();
     if (now.has(Condition.Type.WARMING_UP)) {
       warmUp.begin(maintenance);

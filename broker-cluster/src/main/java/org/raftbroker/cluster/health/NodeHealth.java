@@ -57,7 +57,7 @@ public record NodeHealth(List<Condition> conditions) {
       all.add(
           new Condition(
               isTolerated ? Condition.Type.SHARD_LEADERLESS : Condition.Type.CATCHING_UP,
-              name + "is catching up after startup"));
+              name + "is catching up"));
     }
     // A node with a full disk stays ready, so that workers, readers and purges still reach it.
     if (shard.publishError() != null) {

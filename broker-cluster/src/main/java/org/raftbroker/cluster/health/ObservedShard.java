@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param outage why the node cannot serve the shard, as a predicate of "shard N"; null if it can
  * @param isLeaderless whether the node has no contact with a leader
- * @param isBehind whether the node is still catching up after startup
+ * @param isBehind whether the node is catching up after startup or an absence
  * @param publishError why the leader rejects publishes; null if it accepts them
  * @param servingVoters the voters with a usable copy; empty unless this node is the leader
  */

@@ -51,6 +51,14 @@ public record Health(
   }
 
   /**
+   * Returns how much of the disk incoming snapshots may take. A full disk still takes a small
+   * snapshot, which replaces a larger store after a purge.
+   */
+  public static long snapshotRoomBytes(long freeBytes, long reserveBytes) {
+    return freeBytes - Math.min(reserveBytes, freeBytes) / 2;
+  }
+
+  /**
    * Returns the disk budget for local copies of archived messages. The budget is half of the disk,
    * which leaves space for the backlog during an archive outage. It drops to 0 when the free space
    * is close to the reserve.

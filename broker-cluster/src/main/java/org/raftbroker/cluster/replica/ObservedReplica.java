@@ -18,6 +18,8 @@ import org.raftbroker.cluster.leadership.ShardHealth;
  * @param voterIds the voters that this replica knows, sorted by ID
  * @param lagByFollower the number of entries that each responsive follower lacks; empty on a
  *     follower
+ * @param followersWithoutRoom the followers that need a snapshot which fits on their disk only
+ *     instead of their old replica, sorted by ID
  */
 public record ObservedReplica(
     ReplicaState state,
@@ -31,6 +33,7 @@ public record ObservedReplica(
     long receivedBytes,
     List<String> voterIds,
     Map<String, Long> lagByFollower,
+    List<String> followersWithoutRoom,
     ShardHealth shardHealth) {
   /** Maximum lag of an up-to-date replica. A busy shard commits this many entries very quickly. */
   private static final long MAX_LAG_ENTRIES = 1_000;
@@ -38,6 +41,7 @@ public record ObservedReplica(
   public ObservedReplica {
     voterIds = List.copyOf(voterIds);
     lagByFollower = Map.copyOf(lagByFollower);
+    followersWithoutRoom = List.copyOf(followersWithoutRoom);
   }
 
   /** Returns whether each member is this leader, or serves as its up-to-date follower. */

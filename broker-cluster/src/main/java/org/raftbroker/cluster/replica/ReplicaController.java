@@ -3,7 +3,9 @@ package org.raftbroker.cluster.replica;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +25,9 @@ import org.raftbroker.time.ProgressDeadline;
  * <p>A replica that is corrupt or has lost its disk leaves the voters before it starts empty,
  * because its vote could elect a leader that lacks acknowledged entries. This needs a quorum of the
  * other voters.
+ *
+ * <p>If a follower needs a snapshot that does not fit beside its old replica, the leader removes it
+ * from the voters. The follower then deletes its replica and joins again, as after a lost disk.
  *
  * <p>Not thread-safe. The controller's own state only paces retries, and need not survive a
  * restart.
@@ -76,7 +81,9 @@ public final class ReplicaController {
       case PENDING, ABSENT -> false;
       case QUARANTINED, DEMOTED, LEARNER -> !replica.leads();
       case VOTER ->
-          replica.leads() ? hasSurplusVoters(replica, placement) : mayBeRemoved(replica, placement);
+          replica.leads()
+              ? hasSurplusVoters(replica, placement) || replaceable(replica, placement).isPresent()
+              : mayBeRemoved(replica, placement);
       case FAILED -> (failedDecisions + 1) % RESTART_INTERVAL == 0;
     };
   }
@@ -126,8 +133,12 @@ public final class ReplicaController {
     // While a voter is missing, the log of a replica with a corrupt store still adds redundancy.
     return replica.isReplicating() && group.voters().size() < placement.size()
         ? Local.WAIT
-        : new RetainVoters(
-            group, group.voters().stream().filter(id -> !id.equals(selfId)).toList());
+        : remove(group, selfId);
+  }
+
+  private static RetainVoters remove(RaftMembership group, String memberId) {
+    return new RetainVoters(
+        group, group.voters().stream().filter(id -> !id.equals(memberId)).toList());
   }
 
   private ReplicaAction join(Observation seen, RaftMembership group) {
@@ -167,6 +178,15 @@ public final class ReplicaController {
 
   private ReplicaAction lead(Observation seen) {
     List<String> placement = seen.placement;
+    Optional<String> replaced = replaceable(seen.replica, placement);
+    if (replaced.isPresent()) {
+      RaftMembership group = seen.group;
+      return group != null
+              && group.leaderId().equals(selfId)
+              && Set.copyOf(group.voters()).equals(Set.copyOf(seen.replica.voterIds()))
+          ? remove(group, replaced.get())
+          : Local.WAIT;
+    }
     if (!hasSurplusVoters(seen.replica, placement)) {
       handOverDecisions = 0;
       return Local.WAIT;
@@ -178,6 +198,21 @@ public final class ReplicaController {
     return group != null && group.leaderId().equals(selfId) && group.voters().containsAll(placement)
         ? new RetainVoters(group, placement)
         : Local.WAIT;
+  }
+
+  /**
+   * Returns a follower whose replica must make room for a snapshot. The other voters must include a
+   * healthy majority, because the follower's log may otherwise be needed to recover committed
+   * entries.
+   */
+  private static Optional<String> replaceable(ObservedReplica replica, List<String> placement) {
+    List<String> voters = replica.voterIds();
+    // A follower that needs a snapshot is not caught up, so it does not count itself.
+    long healthy = voters.stream().filter(id -> replica.areCaughtUp(List.of(id))).count();
+    return replica.followersWithoutRoom().stream()
+        .filter(id -> voters.contains(id) && placement.contains(id))
+        .findFirst()
+        .filter(id -> healthy > voters.size() / 2);
   }
 
   /**

@@ -94,7 +94,19 @@ final class ReplicaControllerTest {
     List<String> voters = List.of("n1", "n2", "n3");
     var health = new ShardHealth("n1", HEALTHY, 0, followers, voters.size());
     return new ObservedReplica(
-        state, true, true, true, false, leads, 0, 9, 0, voters, Map.of("n2", lagOfN2), health);
+        state,
+        true,
+        true,
+        true,
+        false,
+        leads,
+        0,
+        9,
+        0,
+        voters,
+        Map.of("n2", lagOfN2),
+        List.of(),
+        health);
   }
 
   private ReplicaAction react(
@@ -119,6 +131,7 @@ final class ReplicaControllerTest {
             0,
             voters,
             Map.of(),
+            List.of(),
             health);
     var seen =
         new ReplicaController.Observation(
@@ -139,7 +152,19 @@ final class ReplicaControllerTest {
     var health = new ShardHealth("n1", HEALTHY, 0, followers, voters.size());
     var leader =
         new ObservedReplica(
-            ReplicaState.VOTER, true, true, true, false, true, 0, 0, 0, voters, lags, health);
+            ReplicaState.VOTER,
+            true,
+            true,
+            true,
+            false,
+            true,
+            0,
+            0,
+            0,
+            voters,
+            lags,
+            List.of(),
+            health);
     var group = new RaftMembership("n1", voters, false, 0);
     return controller.decide(
         new ReplicaController.Observation(leader, placement, group, OptionalLong.empty()));

@@ -1,7 +1,5 @@
 package org.raftbroker.raft.backup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import java.io.IOException;
@@ -29,6 +27,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.FileTag;
 import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -190,30 +189,18 @@ public final class BackupReader implements BackupSource, AutoCloseable {
     }
   }
 
-  /**
-   * Tags files by their metadata, as rsync does, without reading them. Names alone are not
-   * sufficient, because stores on other disks and later stores on this disk reuse names for
-   * different content.
-   */
   private List<File> files(Path checkpoint, int shard) throws IOException {
     List<File> files = new ArrayList<>();
     try (Stream<Path> all = Files.list(checkpoint)) {
       for (Path file : all.sorted().toList()) {
-        String name = file.getFileName().toString();
-        long bytes = Files.size(file);
-        // Identify SST files by modification time, because they are immutable. The other files are
-        // small, and are not shared between checkpoints.
-        Object version = isTable(name) ? Files.getLastModifiedTime(file) : checkpoint.getFileName();
-        String identity = List.of(data.disk(), shard, name, bytes, version).toString();
-        String tag = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)).toString().replace("-", "");
-        files.add(new File(name, tag, bytes));
+        files.add(
+            new File(
+                file.getFileName().toString(),
+                FileTag.of(data.disk(), shard, file),
+                Files.size(file)));
       }
     }
     return files;
-  }
-
-  private static boolean isTable(String name) {
-    return name.endsWith(".sst");
   }
 
   @Override
@@ -232,7 +219,7 @@ public final class BackupReader implements BackupSource, AutoCloseable {
     leases.remove(id);
     leases.put(id, new Lease(lease.replica, lease.files, fileThread.nanoTime()));
     Path file = data.checkpoints().resolve(id).resolve(name);
-    if (offset == 0 && isTable(name)) {
+    if (offset == 0 && RocksStores.isTable(file)) {
       // Verify the file, so that corrupt data is never backed up.
       lease.replica.verify(file);
     }

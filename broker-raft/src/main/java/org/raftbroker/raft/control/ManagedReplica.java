@@ -126,9 +126,15 @@ public abstract class ManagedReplica
   protected abstract boolean awaitApplied(long index, long millis);
 
   /**
-   * Takes a snapshot and purges the log if that is due, given this replica's share of the budget.
+   * Takes a snapshot and purges the log if that is due.
+   *
+   * @param share this replica's share of the node's budgets
+   * @param retainableBytes the disk space for log entries that only other replicas and backups need
    */
-  protected abstract void limitLog(RaftConfig share) throws IOException;
+  protected abstract void limitLog(RaftConfig share, long retainableBytes) throws IOException;
+
+  /** Returns the size of the log entries that are kept only for other replicas and backups. */
+  protected abstract long retainedBytes();
 
   /** Reclaims some of the space that deleted messages occupy in the store. */
   protected abstract void compactStore(long nowMillis);
@@ -173,6 +179,7 @@ public abstract class ManagedReplica
         state.isRebuilding() ? files.logBytes() : 0,
         voterIds(),
         isLeader() ? raft.lagByFollower() : Map.of(),
+        health.followersWithoutRoom(),
         health.shard());
   }
 
@@ -319,7 +326,7 @@ public abstract class ManagedReplica
 
   @Override
   public List<Path> tables() throws IOException {
-    return isIntact() ? stores.tables(home.current()) : List.of();
+    return hasUsableStore() ? stores.tables(home.current()) : List.of();
   }
 
   @Override
@@ -410,6 +417,14 @@ public abstract class ManagedReplica
   @Override
   public boolean isIntact() {
     return reader.store() != null && lifecycle.status().state() == ReplicaState.VOTER;
+  }
+
+  /** Returns whether the replica applies entries to an undamaged store, as a voter or a learner. */
+  public boolean hasUsableStore() {
+    ReplicaLifecycle.Status status = lifecycle.status();
+    return reader.store() != null
+        && status.problem() == null
+        && (status.state() == ReplicaState.VOTER || status.state() == ReplicaState.LEARNER);
   }
 
   @Override

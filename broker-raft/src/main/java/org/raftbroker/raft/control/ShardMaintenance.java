@@ -21,6 +21,7 @@ import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Splitter;
+import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.retention.ExpiryTask;
 import org.raftbroker.raft.retention.LogRollTask;
 import org.raftbroker.raft.retention.MaxAgeTask;
@@ -246,7 +247,14 @@ public final class ShardMaintenance implements AutoCloseable {
    */
   private void limitLog(Parts parts) throws IOException {
     int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isPresent()).count());
-    parts.replica.limitLog(logBudget.apply(here));
+    long ofOthers =
+        byShard.stream()
+            .filter(each -> each != parts)
+            .mapToLong(each -> each.replica.retainedBytes())
+            .sum();
+    Disk disk = parts.replica.data.diskMonitor();
+    parts.replica.limitLog(
+        logBudget.apply(here), disk.budget().retainedLogBytes(disk.freeBytes()) - ofOthers);
   }
 
   private void compactStore(Parts parts) {

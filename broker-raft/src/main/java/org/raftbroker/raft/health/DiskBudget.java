@@ -49,6 +49,14 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, totalBytes / 32 / shards);
   }
 
+  /**
+   * Returns the maximum size of the log entries that a node keeps for other replicas. They take at
+   * most a third of the space that would otherwise be spare, and give way as the disk fills.
+   */
+  public long retainedLogBytes(long freeBytes) {
+    return Math.max(0, freeBytes - reserveBytes) / 2;
+  }
+
   /** Returns the maximum size of unacknowledged messages on this node. */
   public long pendingBytes() {
     return Math.max(MIB, reserveBytes / 16);

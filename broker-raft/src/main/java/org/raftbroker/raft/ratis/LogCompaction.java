@@ -2,7 +2,6 @@ package org.raftbroker.raft.ratis;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -20,6 +19,9 @@ import org.raftbroker.time.Scheduler;
  * snapshot's hard links to them, and the log. To reclaim that space, this class compacts a store
  * that has shrunk, and then takes a new snapshot. When the store erases removed messages for their
  * deadline, it also purges the log segments that contain them.
+ *
+ * <p>Snapshots and purges never wait for a reader, because Ratis' heap usage grows with its log.
+ * Segments that another replica or a backup needs move to the {@link RetainedLog} instead.
  *
  * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both
  * block.
@@ -45,7 +47,15 @@ final class LogCompaction {
 
   private static final long PURGE_SECONDS = 2;
 
-  /** How long a lagging follower or backup can delay the purge of removed messages. */
+  /**
+   * The heap for one retained segment, times eight, so that all of them take an eighth of the log's
+   * memory.
+   */
+  private static final long HEAP_BYTES_PER_RETAINED_SEGMENT = 8 * 48;
+
+  /**
+   * How long a lagging follower, a transfer or a backup can delay the purge of removed messages.
+   */
   private static final long MAX_ERASURE_DELAY_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private final RatisReplica replica;
@@ -58,7 +68,8 @@ final class LogCompaction {
   private long checkedNanos;
   // False until the first check, because a crash may have prevented the snapshot after an erasure.
   private boolean toleratesPinned;
-  // The first entry to keep after the last erasure, and when no other erasure was last waiting.
+  // The first entry to keep after the last erasure, and when the retained log last had no earlier
+  // one.
   private long keptIndex = RaftLog.INVALID_LOG_INDEX;
   private long erasedNanos;
 
@@ -82,7 +93,7 @@ final class LogCompaction {
    */
   void compactStore(long nowMillis) {
     RocksShardStore store = replica.reader().store();
-    if (store == null || !replica.isIntact() || holdsGarbage) {
+    if (store == null || !replica.hasUsableStore() || holdsGarbage) {
       return;
     }
     long roomBytes =
@@ -125,42 +136,76 @@ final class LogCompaction {
   }
 
   /**
-   * Takes a snapshot if one is due; {@code config} holds this replica's share of the node's budget.
+   * Takes a snapshot if one is due, and deletes what is no longer needed.
+   *
+   * @param config this replica's share of the node's budgets
+   * @param retainableBytes the maximum size of the retained log
    */
-  void limitLog(RaftConfig config) throws IOException {
+  void limitLog(RaftConfig config, long retainableBytes) throws IOException {
     ShardStateMachine machine = replica.stateMachine();
-    RaftServer.Division division = replica.group.running();
+    RaftServer.Division division = replica.group.replicating();
     if (machine == null || division == null || machine != division.getStateMachine()) {
       return;
     }
+    RaftLog raftLog = division.getRaftLog();
+    long erasedIndex = replica.erasedIndex();
+    if (erasedIndex >= raftLog.getStartIndex()) {
+      keptIndex = Math.max(keptIndex, replica.logFiles.afterClosedUpTo(erasedIndex));
+    }
+    long needed = disk.isLow() ? Long.MAX_VALUE : firstNeeded(division, erasedIndex);
     try {
-      requestPurgeIfErased(division.getRaftLog());
-      if (replica.isIntact()
-          && isSnapshotDue(machine, config)
-          && !isWaitingForFollower(machine, config)) {
+      if (replica.hasUsableStore() && isSnapshotDue(machine, config)) {
         snapshot(machine, config);
       }
     } finally {
-      // Purge the log even if the snapshot failed, because a full disk may have caused the failure.
+      // Free space even if the snapshot failed, because a full disk may have caused the failure.
+      trimRetained(raftLog, needed, erasedIndex, retainableBytes, config);
+      if (disk.isLow()) {
+        machine.snapshots.leases.clear();
+      }
+      machine.deleteOldSnapshots();
       if (machine == snapshotted) {
-        dropSome(machine, division.getRaftLog());
+        dropSome(machine, raftLog, needed);
       }
     }
   }
 
-  private void requestPurgeIfErased(RaftLog raftLog) throws IOException {
-    long erasedIndex = replica.erasedIndex();
-    long next =
-        erasedIndex < raftLog.getStartIndex() ? 0 : replica.logFiles.afterClosedUpTo(erasedIndex);
-    if (next <= Math.max(0, keptIndex)) {
+  /** Returns the first entry that another replica or a backup needs. */
+  private long firstNeeded(RaftServer.Division division, long erasedIndex) {
+    RetainedLog retained = replica.retained;
+    long firstCheap = Math.max(keptIndex, retained.afterSegmentsUpTo(erasedIndex));
+    if (retained.nextIndex() > 0) {
+      // A snapshot would also be followed by Ratis' log, so only the retained log adds to the cost.
+      firstCheap = Math.max(firstCheap, retained.firstWithin(replica.copyBytes(), Long.MAX_VALUE));
+    }
+    if (division.getInfo().isLeader()) {
+      long needed =
+          replica.positions.firstNeeded(
+              replica.otherMembers(),
+              division.getInfo().getCurrentTerm(),
+              retained.firstIndex(RatisReplica.logStart(division.getRaftLog())),
+              firstCheap);
+      // The followers also keep what this replica will need if it fails.
+      replica.retainFrom = Math.min(needed, replica.appliedIndex());
+    }
+    long forReplicas = replica.retainFrom;
+    return Math.min(forReplicas > 0 ? forReplicas : firstCheap, replica.logReaders().firstNeeded());
+  }
+
+  private void trimRetained(
+      RaftLog raftLog, long needed, long erasedIndex, long maxBytes, RaftConfig config)
+      throws IOException {
+    RetainedLog retained = replica.retained;
+    long maxSegments = config.logMemoryBytes() / HEAP_BYTES_PER_RETAINED_SEGMENT;
+    long first = Math.max(needed, retained.firstWithin(maxBytes, maxSegments));
+    long afterErased = retained.afterSegmentsUpTo(erasedIndex);
+    if (afterErased == 0) {
       erasedNanos = timer.nanoTime();
-      return;
+    } else if (timer.nanoTime() - erasedNanos > MAX_ERASURE_DELAY_NANOS) {
+      first = Math.max(first, afterErased);
     }
-    long needed =
-        Math.min(replica.appliedIndex() - followerLag(), replica.logReaders().firstNeeded());
-    if (needed >= next || timer.nanoTime() - erasedNanos > MAX_ERASURE_DELAY_NANOS) {
-      keptIndex = next;
-    }
+    // An installed snapshot leaves a gap, before which all entries are useless.
+    retained.trim(retained.nextIndex() < RatisReplica.logStart(raftLog) ? Long.MAX_VALUE : first);
   }
 
   private boolean isSnapshotDue(ShardStateMachine machine, RaftConfig config) throws IOException {
@@ -182,26 +227,6 @@ final class LogCompaction {
         || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
 
-  /**
-   * Returns whether to postpone the next snapshot because a follower is still receiving the latest
-   * snapshot or the subsequent log entries. A new snapshot would remove both, and the follower
-   * would keep starting over as long as clients publish. The wait ends when the log has grown to a
-   * quarter of the free disk space, or the free space has dropped to the reserve.
-   */
-  private boolean isWaitingForFollower(ShardStateMachine machine, RaftConfig config) {
-    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
-        && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
-        && !disk.isLow();
-  }
-
-  private long followerLag() {
-    return replica.group.lagByFollower().entrySet().stream()
-        .filter(lag -> !replica.health().holdsBack(lag.getKey()))
-        .mapToLong(Map.Entry::getValue)
-        .max()
-        .orElse(0);
-  }
-
   private void snapshot(ShardStateMachine machine, RaftConfig config) throws IOException {
     boolean heldGarbage = holdsGarbage;
     try {
@@ -212,6 +237,7 @@ final class LogCompaction {
     }
     if (heldGarbage) {
       holdsGarbage = false;
+      machine.snapshots.leases.expireWithin(MAX_ERASURE_DELAY_NANOS);
     }
     checkedNanos = timer.nanoTime();
     snapshotted = machine;
@@ -220,32 +246,33 @@ final class LogCompaction {
   }
 
   /**
-   * Returns the index of the first entry to keep. Some entries before the snapshot are kept for
-   * followers that reconnect. Their total size is limited to a quarter of {@code
-   * snapshotEveryBytes} or the size of the store, whichever is smaller. Entries kept for a backup
-   * that tails the log may exceed the size of the store.
+   * Returns the index of the first entry to keep in Ratis' log. Some entries before the snapshot
+   * are kept for readers that this replica does not know of yet. Their total size is limited to a
+   * quarter of {@code snapshotEveryBytes} or the size of the store, whichever is smaller.
    */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader().extent().diskBytes());
     long byBytes =
         replica.logFiles.firstWithin(
             snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));
-    long applied = replica.appliedIndex();
-    long needed = disk.isLow() ? applied : applied - followerLag();
-    long forFollowers = Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
-    long forBackups =
-        Math.max(
-            replica.logFiles.firstWithin(snapshotIndex, config.snapshotEveryBytes() / 4),
-            replica.logReaders().firstNeeded());
-    return disk.isLow() ? forFollowers : Math.min(forFollowers, forBackups);
+    return Math.max(replica.appliedIndex() - config.keepEntries(), byBytes);
   }
 
-  private void dropSome(ShardStateMachine machine, RaftLog raftLog) throws IOException {
-    if (machine.snapshotsBeingSent.get() == 0 || disk.isLow()) {
-      machine.deleteOldSnapshots();
-    }
+  private void dropSome(ShardStateMachine machine, RaftLog raftLog, long needed)
+      throws IOException {
     long index = replica.logFiles.nextToDrop(Math.min(droppableIndex, machine.snapshotIndex()));
-    if (index >= 0) {
+    if (index < 0) {
+      snapshotted = null;
+      return;
+    }
+    try {
+      if (needed <= index) {
+        replica.retained.add(
+            replica.logFiles.endingBefore(index + 1).stream()
+                .filter(each -> each.last() >= needed)
+                .toList());
+      }
+    } finally {
       // Ratis logs any failure. A log that has closed never completes the purge.
       replica.logFiles.deleteUpTo(
           index,
@@ -255,8 +282,6 @@ final class LogCompaction {
                   .exceptionally(failure -> index)
                   .completeOnTimeout(index, PURGE_SECONDS, TimeUnit.SECONDS)
                   .join());
-    } else if (machine.snapshotsBeingSent.get() == 0) {
-      snapshotted = null;
     }
   }
 }

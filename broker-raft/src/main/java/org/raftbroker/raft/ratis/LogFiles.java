@@ -122,11 +122,13 @@ final class LogFiles {
   }
 
   /**
-   * Deletes the oldest segments until at most {@code keptBytes} of segments remain before the
-   * snapshot index.
+   * Moves the oldest segments to the retained log, until at most {@code keptBytes} of segments
+   * remain before the snapshot index.
    */
-  void shorten(long snapshotIndex, long keptBytes) throws IOException {
-    for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
+  void shorten(long snapshotIndex, long keptBytes, RetainedLog retained) throws IOException {
+    List<Segment> oldest = endingBefore(firstWithin(snapshotIndex, keptBytes));
+    retained.add(oldest);
+    for (Segment old : oldest) {
       Files.delete(old.file);
     }
   }
@@ -161,13 +163,29 @@ final class LogFiles {
 
   /**
    * Returns the index up to which to purge the log now, or -1 if no segment ends before {@code
-   * index}. Freeing blocks competes with log writes, so each step deletes only ten segments or a
-   * tenth of them, whichever is more.
+   * index}.
    */
   long nextToDrop(long index) throws IOException {
     List<Segment> old = endingBefore(index);
-    int files = Math.min(old.size(), Math.max(DROPPED_FILES, old.size() / DROPPED_FILES));
+    int files = filesPerStep(old.size());
     return files == 0 ? -1 : old.get(files - 1).last;
+  }
+
+  /**
+   * Returns how many of the obsolete segments to delete at once. Freeing blocks competes with log
+   * writes, so each step deletes only ten segments or a tenth of them, whichever is more.
+   */
+  static int filesPerStep(int obsolete) {
+    return Math.min(obsolete, Math.max(DROPPED_FILES, obsolete / DROPPED_FILES));
+  }
+
+  /** Returns the size of the closed segments that contain entries from {@code index} on. */
+  long bytesFrom(long index) throws IOException {
+    // File.length tolerates a concurrent purge.
+    return segments().stream()
+        .filter(each -> each.last >= index)
+        .mapToLong(each -> each.file.toFile().length())
+        .sum();
   }
 
   /**
@@ -188,18 +206,23 @@ final class LogFiles {
     }
   }
 
-  private List<Segment> endingBefore(long index) throws IOException {
+  /** Returns the closed segments whose entries all precede {@code index}, oldest first. */
+  List<Segment> endingBefore(long index) throws IOException {
     return segments().stream().takeWhile(one -> 0 <= one.last && one.last < index).toList();
   }
 
   /** Returns the log segments, oldest first. */
   List<Segment> segments() throws IOException {
+    return segmentsIn(groupDirectory.resolve("current"));
+  }
+
+  /** Returns the log segments in a directory that may not exist, oldest first. */
+  static List<Segment> segmentsIn(Path directory) throws IOException {
     List<Segment> segments = new ArrayList<>();
-    Path current = groupDirectory.resolve("current");
-    if (!Files.isDirectory(current)) {
+    if (!Files.isDirectory(directory)) {
       return segments;
     }
-    try (Stream<Path> files = Files.list(current)) {
+    try (Stream<Path> files = Files.list(directory)) {
       for (Path file : files.toList()) {
         Segment segment = segment(file);
         if (segment != null) {

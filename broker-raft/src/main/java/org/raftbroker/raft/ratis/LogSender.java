@@ -1,18 +1,20 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.FileChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.rpc.CallId;
@@ -23,22 +25,26 @@ import org.apache.ratis.server.leader.LogAppenderBase;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
-import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.Health;
+import org.raftbroker.cluster.leadership.SnapshotFit;
+import org.raftbroker.proto.cluster.DownloadProgress;
 import org.raftbroker.proto.cluster.HealthReport;
-import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
+import org.raftbroker.proto.cluster.HealthRequest;
+import org.raftbroker.raft.ratis.SnapshotDirectory.Snapshot;
 import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.rpc.RpcConnection;
+import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Replicates the log to one follower, or sends a snapshot if the required entries have been purged.
- * It sends one request at a time, each with all available entries, on a dedicated thread and
+ * Replicates the log to one follower, including the {@link RetainedLog}. If the required entries
+ * are gone, it has the follower download a snapshot, and keeps sending heartbeats meanwhile. It
+ * sends one request at a time, each with all available entries, on a dedicated thread and
  * connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is
  * written.
  *
@@ -52,6 +58,12 @@ final class LogSender extends LogAppenderBase {
 
   private static final int MAX_ENTRIES = 1_024;
 
+  /** The size of a request, unless one entry is larger. Each side holds one request per shard. */
+  private static final int MAX_BATCH_BYTES = 2 << 20;
+
+  /** The lag in entries up to which the missing bytes are not worth measuring. */
+  private static final int NEGLIGIBLE_LAG = 8;
+
   private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long MAX_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -62,6 +74,8 @@ final class LogSender extends LogAppenderBase {
   private static final long IDLE_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
 
   private final PeerCalls calls;
+  private final RatisReplica replica;
+  private final LogReader reader;
 
   // The connection to the follower. Volatile, because the thread that stops the sender closes it.
   private volatile @Nullable RpcConnection connection;
@@ -72,7 +86,10 @@ final class LogSender extends LogAppenderBase {
   private volatile long graceUntilNanos = System.nanoTime();
   private long lastWrittenNanos = System.nanoTime();
   private volatile boolean isHeldBack;
-  private long followerFreeBytes;
+  private volatile boolean needsSnapshot;
+  private boolean sendsSnapshot;
+  private HealthReport report = HealthReport.getDefaultInstance();
+  private @Nullable TermIndex installed;
   private long askedNanos = System.nanoTime() - IDLE_HEALTH_NANOS;
   private String lastDefect = "";
 
@@ -80,11 +97,16 @@ final class LogSender extends LogAppenderBase {
       RaftServer.Division server, LeaderState leader, FollowerInfo follower, PeerCalls calls) {
     super(server, leader, follower);
     this.calls = calls;
+    this.replica = stateMachine().replica;
+    this.reader = new LogReader(server.getRaftLog(), replica.retained);
   }
 
   @Override
   public void run() throws InterruptedException {
     thread = Thread.currentThread();
+    // Ratis would send a snapshot to every learner, even to one that has just received one from the
+    // previous leader.
+    getFollower().setAttemptedToInstallSnapshot();
     try {
       while (isRunning()) {
         try {
@@ -100,6 +122,7 @@ final class LogSender extends LogAppenderBase {
           }
           if (isHealthPollDue()) {
             askForHealth();
+            installIfReady();
           }
         } catch (IOException | RuntimeException e) {
           failed(e);
@@ -117,7 +140,7 @@ final class LogSender extends LogAppenderBase {
   }
 
   private ReplicaHealth health() {
-    return stateMachine().replica.health();
+    return replica.health();
   }
 
   /**
@@ -125,55 +148,127 @@ final class LogSender extends LogAppenderBase {
    * filling the follower's disk.
    */
   private boolean isHealthPollDue() {
-    long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
+    if (needsSnapshot && !sendsSnapshot && !isHeldBack) {
+      return true; // finds out whether the snapshot fits
+    }
+    long period =
+        sendsSnapshot || lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
     return System.nanoTime() - askedNanos >= period;
   }
 
   private void askForHealth() throws IOException {
     String follower = getFollowerId().toString();
+    HealthRequest.Builder request =
+        health().request(follower).toBuilder().setRetainFrom(replica.retainFrom);
+    Snapshot latest = stateMachine().snapshots.getLatestSnapshot();
+    long missingBytes = missingLogBytes(position(latest));
+    if (latest != null && (needsSnapshot || sendsSnapshot)) {
+      missingBytes += missingSnapshotBytes(latest);
+    }
+    if (latest != null && sendsSnapshot) {
+      request.setMinSnapshotIndex(minSnapshotIndex(latest));
+    }
+    byte[] bytes = request.setMissingBytes(missingBytes).build().toByteArray();
     // Bypasses call(), because this response does not prove that the follower's replica is running.
-    byte[] response =
-        connection()
-            .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
+    report = HealthReport.parseFrom(connection().call(RaftMethod.HEALTH.number, bytes, () -> {}));
     askedNanos = System.nanoTime();
-    HealthReport report = HealthReport.parseFrom(response);
-    long neededBytes =
-        shouldInstallSnapshot() instanceof VerifiedSnapshot snapshot
-            ? snapshot.bytes() + report.getIncomingBytes()
-            : 0;
-    health().heard(follower, Health.of(report), neededBytes);
-    followerFreeBytes = report.getFreeBytes() - report.getIncomingBytes();
+
+    SnapshotFit fit =
+        latest != null && (needsSnapshot || isHeldBack) ? fit(latest) : SnapshotFit.NONE;
+    health().heard(follower, Health.of(report), needsSnapshot ? fit : null);
     isHeldBack = health().holdsBack(follower);
+    // After a purge, a snapshot also frees a full disk, because it replaces a larger store.
+    sendsSnapshot =
+        latest != null
+            && fit == SnapshotFit.BESIDE
+            && (needsSnapshot || (isHeldBack && latest.getIndex() >= getFollower().getNextIndex()));
+    recordPosition(position(latest));
+  }
+
+  private SnapshotFit fit(Snapshot latest) {
+    return SnapshotFit.of(
+        Health.of(report),
+        missingSnapshotBytes(latest),
+        report.getIncomingBytes(),
+        report.getReplicaBytes() + report.getDownload().getReceivedBytes(),
+        replica.copyBytes());
+  }
+
+  /**
+   * Returns the last entry that the follower has, or will have once it has installed a snapshot.
+   */
+  private long position(@Nullable Snapshot latest) {
+    if (latest == null || !(needsSnapshot || sendsSnapshot)) {
+      return getFollower().getNextIndex() - 1;
+    }
+    return isDownloadUsable(latest) ? report.getDownload().getIndex() : latest.getIndex();
+  }
+
+  private void recordPosition(long index) {
+    replica.positions.record(
+        getFollowerId().toString(),
+        getServer().getInfo().getCurrentTerm(),
+        index,
+        isHeldBack && !sendsSnapshot);
+  }
+
+  private boolean isDownloadUsable(Snapshot latest) {
+    return report.getDownload().getIndex() >= Math.max(1, minSnapshotIndex(latest));
+  }
+
+  /** Returns the lowest index of a snapshot that helps the follower, and that the log continues. */
+  private long minSnapshotIndex(Snapshot latest) {
+    return Math.min(latest.getIndex(), Math.max(firstIndex(), getFollower().getNextIndex()));
+  }
+
+  private long firstIndex() {
+    return replica.retained.firstIndex(RatisReplica.logStart(getRaftLog()));
+  }
+
+  private long missingSnapshotBytes(Snapshot latest) {
+    DownloadProgress download = report.getDownload();
+    long totalBytes = isDownloadUsable(latest) ? download.getTotalBytes() : latest.bytes;
+    return Math.max(0, totalBytes - download.getReceivedBytes());
+  }
+
+  private long missingLogBytes(long position) throws IOException {
+    return getRaftLog().getNextIndex() - position <= NEGLIGIBLE_LAG
+        ? 0
+        : replica.retained.bytesFrom(position + 1)
+            + replica.logFiles.bytesFrom(Math.max(position + 1, replica.retained.nextIndex()));
   }
 
   @Override
   public boolean hasAppendEntries() {
-    return !isHeldBack && super.hasAppendEntries();
+    return !isHeldBack && !needsSnapshot && super.hasAppendEntries();
   }
 
   /**
-   * Returns the snapshot to send to a follower whose replication is paused. A snapshot is sent only
-   * if the follower does not have it yet and has free space for twice its size. After a purge, the
-   * snapshot replaces the follower's larger store.
+   * Returns whether the log cannot bring the follower up to date, or the follower is new and empty.
    */
-  private @Nullable SnapshotInfo snapshotThatFits() {
-    return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
-            && latest.getIndex() >= getFollower().getNextIndex()
-            && 2 * latest.bytes() < followerFreeBytes
-        ? latest
-        : null;
+  private boolean lacksEntries() throws IOException {
+    long next = getFollower().getNextIndex();
+    if (next > RatisReplica.logStart(getRaftLog()) || stateMachine().getLatestSnapshot() == null) {
+      return false;
+    }
+    return next < firstIndex()
+        || (next == RaftLog.LEAST_VALID_LOG_INDEX
+            ? getLeaderState().isFollowerBootstrapping(getFollower())
+            : termIndex(next - 1) == null);
+  }
+
+  /** Returns the term and index of an entry, or null if they are no longer known. */
+  private @Nullable TermIndex termIndex(long index) throws IOException {
+    TermIndex known =
+        installed != null && installed.getIndex() == index ? installed : getPrevious(index + 1);
+    LogEntryProto retained = known == null && index >= 0 ? reader.get(index) : null;
+    return retained == null ? known : TermIndex.valueOf(retained);
   }
 
   private void sendNext(boolean heartbeat) throws IOException {
-    if (!isHeldBack && shouldInstallSnapshot() != null) {
-      askForHealth(); // holds the follower back if the snapshot does not fit
-    }
-    SnapshotInfo snapshot = isHeldBack ? snapshotThatFits() : shouldInstallSnapshot();
-    if (snapshot != null) {
-      install(snapshot);
-      return;
-    }
-    boolean isDue = heartbeat || isHeldBack || getHeartbeatWaitTimeMs() <= 0;
+    connection(); // avoids reading the log for a follower that is unreachable
+    needsSnapshot = lacksEntries();
+    boolean isDue = heartbeat || isHeldBack || needsSnapshot || getHeartbeatWaitTimeMs() <= 0;
     resetHeartbeatTrigger();
     AppendEntriesRequestProto request = newAppendEntriesRequest(CallId.getAndIncrement(), isDue);
     if (request == null) {
@@ -201,44 +296,39 @@ final class LogSender extends LogAppenderBase {
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
       throws RaftLogIOException {
-    FollowerInfo follower = getFollower();
-    long next = follower.getNextIndex();
-    TermIndex previous = getPrevious(next);
-    List<LogEntryProto> entries = List.of();
-    if (!heartbeat) {
+    long next = getFollower().getNextIndex();
+    try {
+      TermIndex previous = termIndex(next - 1);
       // Send entries only if the preceding entry is available for the follower's consistency check.
-      // That check is not needed at the start of the log or directly after a snapshot.
-      boolean isKnown =
-          previous != null
-              || next == RaftLog.LEAST_VALID_LOG_INDEX
-              || next == follower.getSnapshotIndex() + 1;
-      entries = isKnown ? read(next) : List.of();
-      if (entries.isEmpty()) {
-        return null;
-      }
+      boolean isKnown = previous != null || next == RaftLog.LEAST_VALID_LOG_INDEX;
+      List<LogEntryProto> entries = heartbeat || !isKnown ? List.of() : read(next);
+      return !heartbeat && entries.isEmpty()
+          ? null
+          : getLeaderState().newAppendEntriesRequestProto(getFollower(), entries, previous, callId);
+    } catch (IOException e) {
+      throw new RaftLogIOException("cannot read entry " + next, e);
     }
-    return getLeaderState().newAppendEntriesRequestProto(follower, entries, previous, callId);
   }
 
   /**
    * Reads entries until a request is full, or half of the time until the next heartbeat has
    * elapsed.
    */
-  private List<LogEntryProto> read(long first) throws RaftLogIOException {
+  private List<LogEntryProto> read(long first) throws IOException {
     long halfMillis = getHeartbeatWaitTimeMs() / 2;
     List<LogEntryProto> entries = new ArrayList<>();
     long bytes = 0;
     for (long index = first;
         index < getRaftLog().getNextIndex()
             && entries.size() < MAX_ENTRIES
-            && getHeartbeatWaitTimeMs() > halfMillis;
+            && (entries.isEmpty() || getHeartbeatWaitTimeMs() > halfMillis);
         index++) {
-      LogEntryProto entry = getRaftLog().get(index);
+      LogEntryProto entry = reader.get(index);
       if (entry == null) {
         break;
       }
       bytes += entry.getSerializedSize();
-      if (bytes > RaftSettings.MAX_ENTRY_BYTES && !entries.isEmpty()) {
+      if (bytes > MAX_BATCH_BYTES && !entries.isEmpty()) {
         break;
       }
       entries.add(entry);
@@ -251,12 +341,19 @@ final class LogSender extends LogAppenderBase {
     getLeaderState().onFollowerCommitIndex(follower, reply.getFollowerCommit());
     switch (reply.getResult()) {
       case SUCCESS -> {
-        // Do not advance the match index for a heartbeat, because its response does not prove that
-        // the follower's entries are durable.
+        // The next index in a heartbeat's response does not prove that the follower's entries are
+        // durable, or that they match. Its commit index does.
         if (firstIndex != RaftLog.INVALID_LOG_INDEX) {
           follower.updateMatchIndex(reply.getNextIndex() - 1);
           follower.increaseNextIndex(reply.getNextIndex());
           getLeaderState().onFollowerSuccessAppendEntries(follower);
+        } else if (needsSnapshot || getLeaderState().isFollowerBootstrapping(follower)) {
+          // The follower may have installed a snapshot, or caught up, without this sender's
+          // knowledge.
+          long committed =
+              Math.min(reply.getFollowerCommit(), getRaftLog().getLastCommittedIndex());
+          follower.updateMatchIndex(committed);
+          follower.updateNextIndex(committed + 1);
         }
       }
       case INCONSISTENCY ->
@@ -269,34 +366,68 @@ final class LogSender extends LogAppenderBase {
     getLeaderState().onAppendEntriesReply(this, reply);
   }
 
-  private void install(SnapshotInfo snapshot) throws IOException {
-    // Connect first, to avoid reading the whole snapshot for a follower that is unreachable.
-    connection();
-    AtomicInteger sending = stateMachine().snapshotsBeingSent;
-    sending.incrementAndGet();
-    try {
-      send(snapshot);
-    } finally {
-      sending.decrementAndGet();
+  private void installIfReady() throws IOException {
+    Snapshot latest = stateMachine().snapshots.getLatestSnapshot();
+    if (!sendsSnapshot || latest == null) {
+      return;
+    }
+    DownloadProgress download = report.getDownload();
+    TermIndex last = TermIndex.valueOf(download.getTerm(), download.getIndex());
+    if (!report.hasDownload()) {
+      push(latest);
+    } else if (download.getComplete()
+        && isDownloadUsable(latest)
+        && last.equals(termIndex(last.getIndex()))) {
+      // The terms are compared because the snapshot may come from a node that follows a later
+      // leader.
+      var withoutFiles =
+          SnapshotChunkProto.newBuilder()
+              .setRequestId("downloaded")
+              .setTermIndex(last.toProto())
+              .setDone(true);
+      var unused =
+          install(
+              newInstallSnapshotNotificationRequest(last).toBuilder()
+                  .setSnapshotChunk(withoutFiles)
+                  .build());
     }
   }
 
-  private void send(SnapshotInfo snapshot) throws IOException {
+  /** Sends a whole snapshot to a follower before version 1.5, which cannot download it. */
+  private void push(Snapshot snapshot) throws IOException {
     for (InstallSnapshotRequestProto piece :
         newInstallSnapshotRequests(UUID.randomUUID().toString(), snapshot)) {
-      getFollower().updateLastRpcSendTime(false);
-      InstallSnapshotReplyProto reply =
-          InstallSnapshotReplyProto.parseFrom(call(RaftMethod.INSTALL, piece));
-      if (reply.getResult() == InstallSnapshotResult.ALREADY_INSTALLED) {
-        break;
+      stateMachine().snapshots.leases.renewIndefinitely(snapshot.path);
+      recordPosition(snapshot.getIndex());
+      FileChunkProto chunk = piece.getSnapshotChunk().getFileChunks(0);
+      Path file = snapshot.path.resolve(Path.of(chunk.getFilename()).getFileName());
+      if (chunk.getOffset() == 0 && RocksStores.isTable(file)) {
+        replica.verify(file);
       }
-      if (!reply.getServerReply().getSuccess()) {
-        var unused = onFollowerTerm(reply.getTerm());
+      if (!install(piece)) {
         return;
       }
     }
-    getFollower().setSnapshotIndex(snapshot.getIndex());
-    getFollower().setAttemptedToInstallSnapshot();
+  }
+
+  /** Sends a snapshot request, and returns whether the follower expects another one. */
+  private boolean install(InstallSnapshotRequestProto request) throws IOException {
+    getFollower().updateLastRpcSendTime(false);
+    var reply = InstallSnapshotReplyProto.parseFrom(call(RaftMethod.INSTALL, request));
+    boolean isInstalled = reply.getResult() == InstallSnapshotResult.ALREADY_INSTALLED;
+    if (!isInstalled && !reply.getServerReply().getSuccess()) {
+      var unused = onFollowerTerm(reply.getTerm());
+      return false;
+    }
+    if (!isInstalled && !request.getSnapshotChunk().getDone()) {
+      return true;
+    }
+    TermIndex last = TermIndex.valueOf(request.getSnapshotChunk().getTermIndex());
+    getFollower().setSnapshotIndex(last.getIndex());
+    installed = last;
+    needsSnapshot = false;
+    sendsSnapshot = false;
+    return false;
   }
 
   private byte[] call(RaftMethod method, MessageLite request) throws IOException {
@@ -321,6 +452,7 @@ final class LogSender extends LogAppenderBase {
 
   private void failed(Exception e) throws InterruptedException {
     closeConnection();
+    reader.release();
     if (isRunning()) {
       boolean isNew = e instanceof RuntimeException && !e.toString().equals(lastDefect);
       log.atLevel(isNew ? Level.WARN : Level.DEBUG)
@@ -357,12 +489,20 @@ final class LogSender extends LogAppenderBase {
    */
   private boolean isReportDue() {
     return !isHeldBack
+        && !needsSnapshot
         && getRaftLog().getLastCommittedIndex() > notifiedIndex
         && System.nanoTime() - graceUntilNanos >= 0;
   }
 
   /** Waits until there is something to send. A wake-up before the wait begins is not lost. */
   private void rest() {
+    if (sendsSnapshot) {
+      // Poll the download, however long the heartbeat interval is.
+      LockSupport.parkNanos(
+          this,
+          Math.min(BUSY_HEALTH_NANOS, TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs())));
+      return;
+    }
     while (isRunning() && !shouldSendAppendEntries()) {
       // Compute the timeout before checking whether a commit index update is due. The opposite
       // order could miss a commit, because commits wake the sender only after the piggyback delay

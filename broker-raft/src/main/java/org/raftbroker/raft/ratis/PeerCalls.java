@@ -9,14 +9,23 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
+import org.raftbroker.proto.cluster.ListSnapshotRequest;
+import org.raftbroker.proto.cluster.ReadSnapshotRequest;
+import org.raftbroker.proto.cluster.SnapshotChunk;
+import org.raftbroker.proto.cluster.SnapshotListing;
 import org.raftbroker.raft.rpc.ConnectionPool;
 import org.raftbroker.raft.rpc.RpcConnection;
+import org.raftbroker.raft.transfer.SnapshotDownload;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Calls to the Raft ports of other nodes. Thread-safe; blocks. */
 record PeerCalls(
-    AddressBook addresses, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
+    AddressBook addresses, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools)
+    implements SnapshotDownload.Sources {
   private static final long PING_MILLIS = 2_000;
+
+  /** Long enough for a busy disk to take a snapshot or to verify an SST file. */
+  private static final long SNAPSHOT_MILLIS = 120_000;
 
   ConnectionPool pool(RaftPeerId id) {
     return pools.computeIfAbsent(
@@ -35,6 +44,26 @@ record PeerCalls(
   byte[] ask(RaftPeerId id, RaftMethod method, byte[] request, long timeoutMillis)
       throws IOException {
     return pool(id).call(method.number, request, timeoutMillis);
+  }
+
+  @Override
+  public SnapshotListing list(String memberId, ListSnapshotRequest request) throws IOException {
+    return SnapshotListing.parseFrom(
+        ask(
+            RaftPeerId.valueOf(memberId),
+            RaftMethod.LIST_SNAPSHOT,
+            request.toByteArray(),
+            SNAPSHOT_MILLIS));
+  }
+
+  @Override
+  public SnapshotChunk read(String memberId, ReadSnapshotRequest request) throws IOException {
+    return SnapshotChunk.parseFrom(
+        ask(
+            RaftPeerId.valueOf(memberId),
+            RaftMethod.READ_SNAPSHOT,
+            request.toByteArray(),
+            SNAPSHOT_MILLIS));
   }
 
   /** Throws with the member's address unless its Raft port responds. */

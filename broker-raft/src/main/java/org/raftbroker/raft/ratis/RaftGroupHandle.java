@@ -136,6 +136,12 @@ final class RaftGroupHandle implements RaftMember {
     return division != null && division.getInfo().getLifeCycleState().isRunning() ? division : null;
   }
 
+  /** Like {@link #running}, but includes a learner, which Ratis regards as starting. */
+  RaftServer.@Nullable Division replicating() {
+    RaftServer.Division division = division();
+    return started && division != null && !isClosed() ? division : null;
+  }
+
   private RaftServer.@Nullable Division division() {
     try {
       return server.getDivision(id);

@@ -6,7 +6,7 @@ import java.io.IOException;
 enum RaftMethod {
   /** Appends entries to a follower's log. An empty request is a heartbeat. */
   APPEND(1),
-  /** Sends a snapshot chunk. */
+  /** Installs a downloaded snapshot. With a version before 1.5 on either side, pushes a chunk. */
   INSTALL(2),
   VOTE(3),
   /** Makes a follower start an election immediately, as part of a leadership transfer. */
@@ -18,7 +18,11 @@ enum RaftMethod {
   /** Requests a follower's health report. */
   HEALTH(8),
   /** Tests the connection. */
-  PING(9);
+  PING(9),
+  /** Lists the files of a replica's latest snapshot. */
+  LIST_SNAPSHOT(10),
+  /** Reads a chunk of a listed file. */
+  READ_SNAPSHOT(11);
 
   /** The wire identifier, which is stable across versions. */
   final int number;

@@ -9,12 +9,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -39,10 +39,11 @@ import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.ProtoUtils;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
-import org.raftbroker.raft.replica.CatchUpThrottle;
-import org.raftbroker.raft.replica.SnapshotReservations;
+import org.raftbroker.proto.cluster.ListSnapshotRequest;
+import org.raftbroker.proto.cluster.ReadSnapshotRequest;
 import org.raftbroker.raft.rpc.RpcServer;
 
 /**
@@ -53,14 +54,15 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private static final byte[] DONE = {};
   private static final long CLOSED_CHECK_MILLIS = 1_000;
 
+  /** How often a request that waits for memory counts as a heartbeat. */
+  private static final long ROOM_CHECK_MILLIS = 100;
+
+  /** How long a request waits for memory. Its thread must end even if the store hangs. */
+  private static final long MAX_ROOM_WAIT_MILLIS = 5_000;
+
   private final RaftServer server;
-  private final CatchUpThrottle pace;
-  private final SnapshotReservations<RaftGroupId> snapshots;
-  private final Predicate<RaftGroupId> isLearner;
-  private final Predicate<RaftGroupId> started;
+  private final Replicas replicas;
   private final Predicate<String> hasDuplicate;
-  private final Function<RaftGroupId, TermRecord> terms;
-  private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
   /**
@@ -73,25 +75,37 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  /**
-   * Creates a handler that passes entries and snapshots only to groups that have {@code started}.
-   */
-  RaftRequestHandler(
-      RaftServer server,
-      CatchUpThrottle pace,
-      SnapshotReservations<RaftGroupId> snapshots,
-      Predicate<RaftGroupId> isLearner,
-      Predicate<RaftGroupId> started,
-      Function<RaftGroupId, TermRecord> terms,
-      Function<HealthRequest, HealthReport> health,
-      Predicate<String> hasDuplicate) {
+  /** The node's replicas. */
+  interface Replicas {
+    /** Returns the receiver of a group, or null unless the group has started. */
+    @Nullable Receiver receiver(RaftGroupId group);
+
+    TermRecord term(RaftGroupId group);
+
+    HealthReport health(String from, HealthRequest request) throws IOException;
+
+    SnapshotSource snapshots(int shard);
+  }
+
+  /** Receives a leader's entries and snapshots for one replica. */
+  interface Receiver {
+    /** Blocks until the rate limit, if one applies, admits entries of this size. */
+    void throttle(long bytes);
+
+    /** Returns whether there is memory for another request with entries. */
+    boolean hasRoom(RaftServer.Division division);
+
+    /** Records the result of a request. Called under the group's write lock. */
+    void onAppended(AppendEntriesRequestProto request, AppendResult result) throws IOException;
+
+    /** Passes a snapshot request to the server. Called under the group's write lock. */
+    InstallSnapshotReplyProto install(RaftServer server, InstallSnapshotRequestProto request)
+        throws IOException;
+  }
+
+  RaftRequestHandler(RaftServer server, Replicas replicas, Predicate<String> hasDuplicate) {
     this.server = server;
-    this.pace = pace;
-    this.snapshots = snapshots;
-    this.isLearner = isLearner;
-    this.started = started;
-    this.terms = terms;
-    this.health = health;
+    this.replicas = replicas;
     this.hasDuplicate = hasDuplicate;
   }
 
@@ -110,7 +124,15 @@ final class RaftRequestHandler implements RpcServer.Responses {
                   ClientProtoUtils.toSetConfigurationRequest(
                       SetConfigurationRequestProto.parseFrom(request))));
       case PING -> DONE;
-      case HEALTH -> health.apply(HealthRequest.parseFrom(request)).toByteArray();
+      case HEALTH -> replicas.health(from, HealthRequest.parseFrom(request)).toByteArray();
+      case LIST_SNAPSHOT -> {
+        var list = ListSnapshotRequest.parseFrom(request);
+        yield replicas.snapshots(list.getShard()).list(list).toByteArray();
+      }
+      case READ_SNAPSHOT -> {
+        var read = ReadSnapshotRequest.parseFrom(request);
+        yield replicas.snapshots(read.getShard()).read(read).toByteArray();
+      }
     };
   }
 
@@ -126,8 +148,9 @@ final class RaftRequestHandler implements RpcServer.Responses {
     // The header is the first field of both request types.
     CodedInputStream in = CodedInputStream.newInstance(request);
     in.readTag();
-    RaftServer.Division division =
-        server.getDivision(startedGroup(RaftRpcRequestProto.parseFrom(in.readBytes())));
+    RaftGroupId group = group(RaftRpcRequestProto.parseFrom(in.readBytes()));
+    requireStarted(group);
+    RaftServer.Division division = server.getDivision(group);
     if (RaftPeerId.valueOf(from).equals(division.getInfo().getLeaderId())) {
       ElectionTimer.reset(division);
     }
@@ -153,18 +176,33 @@ final class RaftRequestHandler implements RpcServer.Responses {
     in.enableAliasing(true);
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
     requireSender(from, request.getServerRequest());
-    RaftGroupId group = startedGroup(request.getServerRequest());
-    if (request.getEntriesCount() > 0 && isLearner.test(group)) {
-      pace.acquire(bytes.length);
-    }
+    RaftGroupId group = group(request.getServerRequest());
+    Receiver receiver = requireStarted(group);
     RaftServer.Division division = server.getDivision(group);
+    if (request.getEntriesCount() > 0) {
+      receiver.throttle(bytes.length);
+      for (long waited = 0; !receiver.hasRoom(division); waited += ROOM_CHECK_MILLIS) {
+        // The leader sends no heartbeats while it waits for this response.
+        AppendEntriesReplyProto reply =
+            append(division, receiver, request.toBuilder().clearEntries().build());
+        if (reply.getResult() == AppendResult.NOT_LEADER) {
+          return reply;
+        }
+        if (waited >= MAX_ROOM_WAIT_MILLIS) {
+          throw new IOException(server.getId() + " has yet to apply the previous entries");
+        }
+        var unused = RaftGroupHandle.await(() -> receiver.hasRoom(division), ROOM_CHECK_MILLIS);
+      }
+    }
+    return append(division, receiver, request);
+  }
+
+  private AppendEntriesReplyProto append(
+      RaftServer.Division division, Receiver receiver, AppendEntriesRequestProto request)
+      throws IOException {
     synchronized (lock(division)) {
       AppendEntriesReplyProto reply = written(division, server.appendEntriesAsync(request));
-      if (reply.getResult() != AppendResult.NOT_LEADER && snapshots.release(group)) {
-        // The leader has stopped sending the snapshot. A partial copy could leave no room for the
-        // next attempt.
-        SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
-      }
+      receiver.onAppended(request, reply.getResult());
       return reply;
     }
   }
@@ -173,12 +211,16 @@ final class RaftRequestHandler implements RpcServer.Responses {
    * Rejects a request for a group that has not started. Otherwise, an append would make Ratis log a
    * stack trace, and a snapshot would make the group's startup fail.
    */
-  private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
-    RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
-    if (!started.test(group)) {
+  private Receiver requireStarted(RaftGroupId group) throws IOException {
+    Receiver receiver = replicas.receiver(group);
+    if (receiver == null) {
       throw new ServerNotReadyException(server.getId() + " does not host this shard");
     }
-    return group;
+    return receiver;
+  }
+
+  private static RaftGroupId group(RaftRpcRequestProto header) {
+    return ProtoUtils.toRaftGroupId(header.getRaftGroupId());
   }
 
   private Object lock(RaftServer.Division division) {
@@ -211,17 +253,10 @@ final class RaftRequestHandler implements RpcServer.Responses {
 
   private MessageLite install(String from, InstallSnapshotRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
-    pace.acquire(request.getSerializedSize());
-    RaftGroupId group = startedGroup(request.getServerRequest());
-    RaftServer.Division division = server.getDivision(group);
-    var chunk = request.getSnapshotChunk();
-    synchronized (lock(division)) {
-      if (chunk.getRequestIndex() == 0) {
-        SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
-        snapshots.reserve(group, chunk.getTotalSize());
-      }
-      chunk.getFileChunksList().forEach(file -> snapshots.received(group, file.getData().size()));
-      return server.installSnapshot(request);
+    RaftGroupId group = group(request.getServerRequest());
+    Receiver receiver = requireStarted(group);
+    synchronized (lock(server.getDivision(group))) {
+      return receiver.install(server, request);
     }
   }
 
@@ -235,9 +270,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
     }
     RequestVoteReplyProto vote = server.requestVote(request);
     if (vote.getServerReply().getSuccess()) {
-      terms
-          .apply(ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId()))
-          .atLeast(vote.getTerm());
+      replicas.term(group(request.getServerRequest())).atLeast(vote.getTerm());
     }
     return vote;
   }

@@ -46,7 +46,7 @@ final class RaftSettings {
    * Ratis' heap overhead per log entry, which remains even after the entry's segment is evicted
    * from the cache.
    */
-  private static final int HEAP_BYTES_PER_ENTRY = 110;
+  static final int HEAP_BYTES_PER_ENTRY = 340;
 
   /** Minimum log segment size. Smaller segments would roll over too often. */
   private static final int MIN_SEGMENT_BYTES = 32 << 10;

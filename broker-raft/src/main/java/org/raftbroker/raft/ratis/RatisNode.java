@@ -19,7 +19,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -29,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.address.Reachability;
+import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.message.HashRange;
@@ -52,12 +52,14 @@ import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.control.ManagedReplica;
 import org.raftbroker.raft.control.ShardMaintenance;
+import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.replica.BootstrapRecord;
-import org.raftbroker.raft.replica.CatchUpThrottle;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.Scrubber;
-import org.raftbroker.raft.replica.SnapshotReservations;
 import org.raftbroker.raft.staging.ReplicaCloner;
+import org.raftbroker.raft.transfer.CatchUpThrottle;
+import org.raftbroker.raft.transfer.SnapshotDownload;
+import org.raftbroker.raft.transfer.SnapshotReservations;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
@@ -88,6 +90,7 @@ public final class RatisNode implements AutoCloseable {
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;
   private final ReplicaCloner splits;
+  private final SnapshotDownload.Context transfers;
   private final FirstElection firstElection;
   private final ShardMaintenance maintenance;
 
@@ -159,6 +162,16 @@ public final class RatisNode implements AutoCloseable {
         new ReplicaCloner(data, stores, new RatisLogFormat(), settings.selfId, new OwnShards());
     var host =
         new ManagedReplica.Host(settings.selfId, data, stores, splits, timer, shared.stallMillis());
+    Disk disk = data.diskMonitor();
+    this.transfers =
+        new SnapshotDownload.Context(
+            calls,
+            new CatchUpThrottle(settings.raft.catchUpBytesPerSecond(), timer::nanoTime),
+            new SnapshotReservations(
+                () -> Health.snapshotRoomBytes(disk.freeBytes(), disk.budget().reserveBytes()),
+                timer::nanoTime),
+            timer::nanoTime,
+            download -> DaemonThreads.start("snapshot-download", download));
     this.shards =
         new ReplicatedShards(
             layout,
@@ -169,7 +182,9 @@ public final class RatisNode implements AutoCloseable {
               RatisVoters voters =
                   new RatisVoters(
                       group, calls, () -> likelyReplicas(number), new AtomicReference<>(""));
-              RatisReplica replica = new RatisReplica(host, group, voters, stampMillis, responses);
+              RatisReplica replica =
+                  new RatisReplica(
+                      host, group, voters, transfers, settings.raft, stampMillis, responses);
               replicas.add(replica);
               replicaByGroup.put(group.id, replica);
               return new ReplicatedShard(number, replica.log, replica.reader(), replica, shared);
@@ -179,7 +194,8 @@ public final class RatisNode implements AutoCloseable {
         new ShardMaintenance(
             shared,
             count ->
-                settings.raft.within(
+                settings.raft.share(
+                    count,
                     data.budget().logBytes(count),
                     RaftSettings.snapshotEveryEntries(settings.raft, count)),
             replicas,
@@ -253,11 +269,6 @@ public final class RatisNode implements AutoCloseable {
     return map == null ? List.of() : map.likelyPlacement(shard, shards.layout());
   }
 
-  private boolean has(RaftGroupId group, Predicate<RatisReplica> state) {
-    RatisReplica replica = replicaByGroup.get(group);
-    return replica != null && state.test(replica);
-  }
-
   private RatisReplica replica(RaftGroupId group) {
     RatisReplica replica = replicaByGroup.get(group);
     if (replica == null) {
@@ -266,35 +277,41 @@ public final class RatisNode implements AutoCloseable {
     return replica;
   }
 
-  private HealthReport health(HealthRequest request, SnapshotReservations<RaftGroupId> snapshots) {
-    ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
-    RatisReplica replica = replicas.get(shard.number());
-    return request.hasLeader()
-        ? replica.health().response(request, shard.status().reachesLeader()).toBuilder()
-            .setIncomingBytes(snapshots.reservedByOthers(replica.group.id))
-            .build()
-        : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
+  private final class OwnReplicas implements RaftRequestHandler.Replicas {
+    @Override
+    public RaftRequestHandler.@Nullable Receiver receiver(RaftGroupId group) {
+      RatisReplica replica = replicaByGroup.get(group);
+      return closing || replica == null ? null : replica.receiver();
+    }
+
+    @Override
+    public TermRecord term(RaftGroupId group) {
+      return replica(group).term;
+    }
+
+    @Override
+    public HealthReport health(String from, HealthRequest request) throws IOException {
+      ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
+      RatisReplica replica = replicas.get(shard.number());
+      return request.hasLeader()
+          ? replica.report(from, request, shard.status().reachesLeader())
+          : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
+    }
+
+    @Override
+    public SnapshotSource snapshots(int shard) {
+      return new SnapshotSource(replicas.get(Shards.get(shards.all(), shard).number()));
+    }
   }
 
   private RaftServer newServer(Settings settings, RaftProperties properties) throws IOException {
-    CatchUpThrottle pace =
-        new CatchUpThrottle(settings.raft.catchUpBytesPerSecond(), timer::nanoTime);
-    var snapshots =
-        new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, timer::nanoTime);
     RaftTransport.Settings transport =
         new RaftTransport.Settings(
             new InetSocketAddress(settings.bindHost, settings.bindPort),
             calls,
             raft ->
                 new RaftRequestHandler(
-                    raft,
-                    pace,
-                    snapshots,
-                    group -> has(group, RatisReplica::isLearner),
-                    group -> !closing && has(group, replica -> replica.group.isStarted()),
-                    group -> replica(group).term,
-                    request -> health(request, snapshots),
-                    id -> addresses.duplicates().containsKey(id)));
+                    raft, new OwnReplicas(), id -> addresses.duplicates().containsKey(id)));
     // Give Ratis an empty directory, and add the groups one by one later. Ratis would otherwise
     // start all groups on disk together, and one failure would prevent all of them from starting.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));

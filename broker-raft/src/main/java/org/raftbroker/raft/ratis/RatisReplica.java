@@ -2,23 +2,32 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.apache.ratis.io.CorruptedFileException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys.Log;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.StateMachine;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.replica.FollowerPositions;
+import org.raftbroker.proto.cluster.DownloadProgress;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.control.ManagedReplica;
-import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
+import org.raftbroker.raft.ratis.SnapshotDirectory.Snapshot;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.replica.Progress;
+import org.raftbroker.raft.transfer.SnapshotDownload;
 import org.raftbroker.storage.rocksdb.GuardedReader;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,9 +43,19 @@ final class RatisReplica extends ManagedReplica {
   final Progress progress;
   final TermRecord term;
   private final LogCompaction compaction;
+  private final SnapshotDownload.Context transfers;
+  private final Supplier<List<String>> placement;
+  final FollowerPositions positions;
+
+  /** See {@link FollowerPositions#firstNeeded}; 0 until a leader has decided. */
+  volatile long retainFrom;
+
+  private volatile long logMemoryBytes;
 
   // Set by the thread that starts the replica, before Ratis reads the log.
   volatile LogFiles logFiles;
+  volatile RetainedLog retained;
+  private volatile @Nullable LogReceiver receiver;
 
   private volatile @Nullable ShardStateMachine stateMachine;
 
@@ -44,6 +63,8 @@ final class RatisReplica extends ManagedReplica {
       Host host,
       RaftGroupHandle group,
       RatisVoters voters,
+      SnapshotDownload.Context transfers,
+      RaftConfig config,
       LongSupplier stampMillis,
       Executor responses) {
     super(host, group.shard, group, voters, group.id.getUuid().toString());
@@ -54,6 +75,11 @@ final class RatisReplica extends ManagedReplica {
     this.log = new RatisLog(this, stampMillis, responses);
     this.term = new TermRecord(data.termFile(number()));
     this.logFiles = new LogFiles(logDirectory);
+    this.retained = new RetainedLog(logDirectory);
+    this.transfers = transfers;
+    this.placement = voters.likely();
+    this.positions = new FollowerPositions(host.timer()::nanoTime);
+    this.logMemoryBytes = config.logMemoryBytes();
     this.compaction = new LogCompaction(this, data.diskMonitor());
   }
 
@@ -70,6 +96,14 @@ final class RatisReplica extends ManagedReplica {
   @Override
   protected void startGroup(List<String> initialVoters) throws IOException {
     logFiles = new LogFiles(logDirectory); // an earlier log may have been set aside
+    if (data.diskMonitor().isLow()) {
+      // The replica may need this space to start.
+      DurableFiles.deleteTree(SnapshotDirectory.dispensable(logDirectory));
+    }
+    RetainedLog found = new RetainedLog(logDirectory);
+    found.load();
+    retained = found;
+    receiver = new LogReceiver(this, logDirectory, transfers);
     if (Files.exists(logDirectory)) {
       term.restore(
           logDirectory, logFiles.repair(SnapshotDirectory.latestIndex(logDirectory.resolve("sm"))));
@@ -113,7 +147,8 @@ final class RatisReplica extends ManagedReplica {
         why == null ? lagReason() : why,
         extent.archive(),
         extent.isPruning(),
-        group.voters());
+        group.voters(),
+        health().catchUp().status());
   }
 
   /** Returns the index of the last entry in the store, or -1 if there is none. */
@@ -158,12 +193,14 @@ final class RatisReplica extends ManagedReplica {
   @Override
   public @Nullable Log runningLog() {
     RaftServer.Division division = group.running();
-    return division == null ? null : index -> read(division, index);
+    if (division == null) {
+      return null;
+    }
+    LogReader reader = new LogReader(division.getRaftLog(), retained);
+    return index -> record(reader.get(index));
   }
 
-  private static @Nullable LogRecord read(RaftServer.Division division, long index)
-      throws IOException {
-    LogEntryProto entry = division.getRaftLog().get(index);
+  private static @Nullable LogRecord record(@Nullable LogEntryProto entry) {
     if (entry == null) {
       return null;
     }
@@ -178,6 +215,10 @@ final class RatisReplica extends ManagedReplica {
 
   @Override
   protected void close() {
+    LogReceiver started = receiver;
+    if (started != null) {
+      started.close();
+    }
     ShardStateMachine machine = stateMachine;
     if (machine != null) {
       machine.close();
@@ -187,6 +228,7 @@ final class RatisReplica extends ManagedReplica {
   @Override
   protected void forgetStateMachine() {
     stateMachine = null;
+    retained = new RetainedLog(logDirectory);
   }
 
   @Override
@@ -195,8 +237,52 @@ final class RatisReplica extends ManagedReplica {
   }
 
   @Override
-  protected void limitLog(RaftConfig share) throws IOException {
-    compaction.limitLog(share);
+  protected void limitLog(RaftConfig share, long retainableBytes) throws IOException {
+    logMemoryBytes = share.logMemoryBytes();
+    compaction.limitLog(share, retainableBytes);
+  }
+
+  @Override
+  protected long retainedBytes() {
+    return retained.bytesFrom(0);
+  }
+
+  /** Returns this replica's share of {@code raft.logMemoryBytes}. */
+  long logMemoryBytes() {
+    return logMemoryBytes;
+  }
+
+  /** Returns the first entry of Ratis' log, which may be empty. */
+  static long logStart(RaftLog raftLog) {
+    long start = raftLog.getStartIndex();
+    return start == RaftLog.INVALID_LOG_INDEX ? raftLog.getNextIndex() : start;
+  }
+
+  /** Returns the other members that have a replica or should have one. */
+  Set<String> otherMembers() {
+    Set<String> members = new HashSet<>(group.voters());
+    members.addAll(placement.get());
+    members.remove(host.selfId());
+    return members;
+  }
+
+  /** Returns the receiver, or null unless the replica has started. */
+  @Nullable LogReceiver receiver() {
+    return group.isStarted() ? receiver : null;
+  }
+
+  /** Responds to the leader's health request. */
+  HealthReport report(String leaderId, HealthRequest request, boolean reachesLeader)
+      throws IOException {
+    retainFrom = request.getRetainFrom();
+    LogReceiver started = receiver();
+    DownloadProgress download =
+        started == null ? DownloadProgress.getDefaultInstance() : started.follow(leaderId, request);
+    return health().response(request, reachesLeader).toBuilder()
+        .setIncomingBytes(transfers.reservations().reservedByOthers(number()))
+        .setReplicaBytes(request.getHeldBack() ? copyBytes() : 0)
+        .setDownload(download)
+        .build();
   }
 
   @Override
@@ -218,8 +304,8 @@ final class RatisReplica extends ManagedReplica {
   long copyBytes() {
     ShardStateMachine machine = stateMachine;
     long snapshotBytes =
-        machine != null && machine.getLatestSnapshot() instanceof VerifiedSnapshot latest
-            ? latest.bytes()
+        machine != null && machine.getLatestSnapshot() instanceof Snapshot latest
+            ? latest.bytes
             : 0;
     return Math.max(snapshotBytes, reader().extent().diskBytes());
   }

@@ -2,16 +2,13 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -20,9 +17,9 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.exceptions.GroupMismatchException;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.CommitSignal;
-import org.apache.ratis.server.impl.UnappliedEntries;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.StateMachineStorage;
@@ -36,11 +33,11 @@ import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
-import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
+import org.raftbroker.raft.ratis.SnapshotDirectory.Snapshot;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.replica.StoreDirectory;
 import org.raftbroker.raft.staging.ReplicaCloner;
-import org.raftbroker.storage.StoreException;
+import org.raftbroker.raft.transfer.SnapshotLeases;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
@@ -58,8 +55,8 @@ final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
   /**
-   * Maximum size of the pre-snapshot log that is kept at startup for lagging followers. It is
-   * limited because Ratis reads the entire log at startup.
+   * Maximum size of the pre-snapshot log that Ratis reads at startup. The rest moves to the {@link
+   * RetainedLog}.
    */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
@@ -71,7 +68,7 @@ final class ShardStateMachine extends BaseStateMachine {
   private volatile boolean stopped; // set after a failure or on close
   private boolean hasOwnCommitSignal; // confined to the apply thread
   private boolean skipsEntries; // confined to the apply thread
-  private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
+  final SnapshotDirectory snapshots;
 
   // Written on the apply thread, read by the thread that decides when to take a snapshot.
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
@@ -82,12 +79,6 @@ final class ShardStateMachine extends BaseStateMachine {
    * shortly before the work is finished.
    */
   volatile boolean isApplying;
-
-  /**
-   * The number of snapshot transfers in progress, including transfers whose snapshot is still being
-   * verified.
-   */
-  final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /**
    * Held while a snapshot is taken, to prevent the store and the snapshot directory from being
@@ -101,6 +92,7 @@ final class ShardStateMachine extends BaseStateMachine {
     this.home = replica.host.data().store(replica.number());
     this.splits = replica.host.splits();
     this.listener = listener;
+    this.snapshots = new SnapshotDirectory(new SnapshotLeases(replica.host.timer()::nanoTime));
   }
 
   @Override
@@ -129,7 +121,7 @@ final class ShardStateMachine extends BaseStateMachine {
       publishSnapshot(store);
     }
     replica.logFiles.dropIfBehind(snapshotIndex());
-    replica.logFiles.shorten(snapshotIndex(), KEPT_AT_START_BYTES);
+    replica.logFiles.shorten(snapshotIndex(), KEPT_AT_START_BYTES, replica.retained);
     SnapshotInfo snapshot = snapshots.getLatestSnapshot();
     if (snapshot != null) {
       // Ratis replays the entries after the snapshot. Entries that are already in the store are
@@ -148,7 +140,7 @@ final class ShardStateMachine extends BaseStateMachine {
   }
 
   private RocksShardStore newestStore() throws IOException {
-    VerifiedSnapshot snapshot = snapshots.getLatestSnapshot();
+    Snapshot snapshot = snapshots.getLatestSnapshot();
     if (snapshot == null) {
       return stores.open(home.current());
     }
@@ -196,19 +188,6 @@ final class ShardStateMachine extends BaseStateMachine {
       transaction.setException(new IOException("only the broker may write to its Raft log"));
     }
     return transaction;
-  }
-
-  /**
-   * Releases the entry from Ratis' memory. Ratis calls this method when a follower receives the
-   * entry, and again when the entry is applied.
-   */
-  @Override
-  public TransactionContext startTransaction(LogEntryProto logEntry, RaftPeerRole role) {
-    RaftServer.Division division = division();
-    if (division != null) {
-      UnappliedEntries.release(division, TermIndex.valueOf(logEntry));
-    }
-    return super.startTransaction(logEntry, role);
   }
 
   /**
@@ -338,22 +317,6 @@ final class ShardStateMachine extends BaseStateMachine {
         EntryMask.show(logEntry.getStateMachineLogEntry().getLogData().toByteArray()));
   }
 
-  /** Verifies a snapshot before it is sent, so that corruption does not spread to another disk. */
-  private void verifyBeforeSending(Path snapshot) throws IOException {
-    try {
-      verifyTables(snapshot);
-    } catch (StoreException e) {
-      fail("the snapshot for another node cannot be read", e);
-      throw e;
-    }
-  }
-
-  private void verifyTables(Path snapshot) throws IOException {
-    for (Path table : stores.tables(snapshot)) {
-      stores.verify(table);
-    }
-  }
-
   private void fail(String what, Throwable cause) {
     stopped = true;
     replica.outOfService(what, cause);
@@ -391,7 +354,7 @@ final class ShardStateMachine extends BaseStateMachine {
     return !stopped && getLifeCycleState() == LifeCycle.State.RUNNING;
   }
 
-  /** Deletes all snapshots but the latest. */
+  /** See {@link SnapshotDirectory#deleteOld}. */
   void deleteOldSnapshots() throws IOException {
     synchronized (snapshotLock) {
       if (isRunning()) {
@@ -400,17 +363,20 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Returns the size of the files that snapshots still reference but the store does not. */
+  /** Returns the size of the files that the latest snapshot references but the store does not. */
   long pinnedBytes() throws IOException {
+    Snapshot latest = snapshots.getLatestSnapshot();
     Set<Path> used = new HashSet<>();
     replica.tables().forEach(table -> used.add(table.getFileName()));
-    long bytes = 0;
-    for (Path snapshot : snapshots.all()) {
-      for (Path table : stores.tables(snapshot)) {
-        bytes += used.add(table.getFileName()) ? Files.size(table) : 0;
-      }
-    }
-    return bytes;
+    return latest == null
+        ? 0
+        : latest.getFiles().stream()
+            .filter(
+                file ->
+                    RocksStores.isTable(file.getPath())
+                        && !used.contains(file.getPath().getFileName()))
+            .mapToLong(FileInfo::getFileSize)
+            .sum();
   }
 
   /** Publishes a snapshot, unless other replicas may still need a split entry from the log. */
@@ -452,11 +418,11 @@ final class ShardStateMachine extends BaseStateMachine {
     try {
       RocksShardStore before = replica.reader().store();
       snapshots.takeOverInstalled();
-      VerifiedSnapshot installed = snapshots.getLatestSnapshot();
+      Snapshot installed = snapshots.getLatestSnapshot();
       if (installed == null) {
         throw new IOException("the installed snapshot is missing");
       }
-      verifyTables(installed.path);
+
       use(restored(installed.path));
       if (before != null) {
         before.close();

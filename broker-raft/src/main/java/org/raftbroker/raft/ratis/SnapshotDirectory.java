@@ -1,7 +1,6 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -17,14 +16,14 @@ import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
-import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.transfer.SnapshotLeases;
 
 /**
  * A replica's snapshots: checkpoints of its store, each a directory {@code
- * snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower,
- * and replaces the follower's directory as a whole.
+ * snapshot.<term>_<index>}. When a follower installs a snapshot, Ratis replaces the directory that
+ * contains them as a whole.
  *
  * <p>Further snapshots at the same index, taken after the store was compacted, get a numeric
  * suffix: .1, .2, …
@@ -39,16 +38,33 @@ final class SnapshotDirectory implements StateMachineStorage {
   /** The suffix of the checksum file that Ratis writes next to each received snapshot file. */
   private static final String DIGEST_SUFFIX = ".md5";
 
-  private final CheckedConsumer<Path, IOException> verifier;
+  /** The prefix of the directory in which Ratis assembles an incoming snapshot. */
+  private static final String INCOMING = "snapshot-";
+
+  final SnapshotLeases leases;
   private volatile @Nullable Path directory;
-  private volatile @Nullable VerifiedSnapshot latest;
+  private volatile @Nullable Snapshot latest;
+
+  SnapshotDirectory(SnapshotLeases leases) {
+    this.leases = leases;
+  }
 
   /**
-   * @param verifier reads a whole snapshot before it is sent to another node; throws a {@link
-   *     org.raftbroker.storage.StoreException} if the snapshot is corrupt or unreadable
+   * Returns the directory for a group's files that only save time. Versions before 1.5 delete it
+   * when they start, so a rollback leaves no deleted messages behind.
    */
-  SnapshotDirectory(CheckedConsumer<Path, IOException> verifier) {
-    this.verifier = verifier;
+  static Path dispensable(Path groupDirectory) {
+    return groupDirectory.resolve("tmp");
+  }
+
+  /** Returns where Ratis expects the files of the snapshot that a request installs. */
+  static Path incoming(Path groupDirectory, String requestId, TermIndex last) throws IOException {
+    if (!requestId.matches("[\\w-]+")) {
+      throw new IOException("invalid snapshot request ID: " + requestId);
+    }
+    return dispensable(groupDirectory)
+        .resolve(INCOMING + requestId)
+        .resolve(name(last.getTerm(), last.getIndex()));
   }
 
   /** Returns the index of the latest snapshot in a state machine's directory, or -1 if none. */
@@ -91,17 +107,23 @@ final class SnapshotDirectory implements StateMachineStorage {
     directory = place;
     Files.createDirectories(place);
     DurableFiles.deleteTree(place.resolve(UNFINISHED));
-    deleteInterrupted(storage);
+    deleteInterrupted(storage.getStorageDir().getRoot().toPath());
     reload();
   }
 
-  /** Deletes the leftovers of an interrupted snapshot transfer or installation. */
-  static void deleteInterrupted(RaftStorage storage) throws IOException {
-    DurableFiles.deleteTree(storage.getStorageDir().getTmpDir().toPath());
-    String replaced = storage.getStorageDir().getStateMachineDir().getName() + ".tmp";
-    try (Stream<Path> children = Files.list(storage.getStorageDir().getRoot().toPath())) {
+  /** Deletes what Ratis has left of an interrupted snapshot transfer or installation. */
+  static void deleteInterrupted(Path groupDirectory) throws IOException {
+    deleteChildren(dispensable(groupDirectory), INCOMING);
+    deleteChildren(groupDirectory, "sm.tmp");
+  }
+
+  private static void deleteChildren(Path directory, String prefix) throws IOException {
+    if (!Files.exists(directory)) {
+      return;
+    }
+    try (Stream<Path> children = Files.list(directory)) {
       for (Path child : children.toList()) {
-        if (child.getFileName().toString().startsWith(replaced)) {
+        if (child.getFileName().toString().startsWith(prefix)) {
           DurableFiles.deleteTree(child);
         }
       }
@@ -111,7 +133,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   /** Adopts the snapshot that Ratis has received, and makes it durable. */
   void takeOverInstalled() throws IOException {
     reload();
-    VerifiedSnapshot installed = latest;
+    Snapshot installed = latest;
     if (installed != null) {
       try (Stream<Path> files = Files.list(installed.path)) {
         for (Path file : files.toList()) {
@@ -129,7 +151,7 @@ final class SnapshotDirectory implements StateMachineStorage {
     latest = snapshots.isEmpty() ? null : info(snapshots.get(0));
   }
 
-  private VerifiedSnapshot info(Named snapshot) throws IOException {
+  private static Snapshot info(Named snapshot) throws IOException {
     try (Stream<Path> files = Files.list(snapshot.path)) {
       // Omit the file digests. Most snapshots are never sent, and Ratis computes missing digests
       // during a transfer.
@@ -139,41 +161,21 @@ final class SnapshotDirectory implements StateMachineStorage {
               .sorted()
               .map(file -> new FileInfo(file, null))
               .toList();
-      return new VerifiedSnapshot(list, snapshot);
+      return new Snapshot(list, snapshot);
     }
   }
 
-  /**
-   * A snapshot that is verified when Ratis requests its file list, which Ratis does only to send
-   * the snapshot.
-   */
-  final class VerifiedSnapshot extends FileListSnapshotInfo {
+  /** A snapshot and its files. */
+  static final class Snapshot extends FileListSnapshotInfo {
     final Path path;
 
-    // Guarded by "this", because the snapshot may be sent to two followers concurrently.
-    private boolean verified;
+    /** The size of the files. */
+    final long bytes;
 
-    VerifiedSnapshot(List<FileInfo> files, Named snapshot) {
+    private Snapshot(List<FileInfo> files, Named snapshot) {
       super(files, snapshot.at);
       this.path = snapshot.path;
-    }
-
-    @Override
-    public synchronized List<FileInfo> getFiles() {
-      if (!verified) {
-        try {
-          verifier.accept(path);
-        } catch (IOException e) {
-          throw new UncheckedIOException(e);
-        }
-        verified = true;
-      }
-      return super.getFiles();
-    }
-
-    /** Returns the size of the files, without reading them. */
-    long bytes() {
-      return super.getFiles().stream().mapToLong(file -> file.getPath().toFile().length()).sum();
+      this.bytes = files.stream().mapToLong(FileInfo::getFileSize).sum();
     }
 
     @Override
@@ -183,8 +185,8 @@ final class SnapshotDirectory implements StateMachineStorage {
   }
 
   /**
-   * Deletes all snapshots except the latest, and returns the path for a new checkpoint. {@link
-   * #publish} turns that checkpoint into a snapshot.
+   * Deletes the old snapshots, and returns the path for a new checkpoint. {@link #publish} turns
+   * that checkpoint into a snapshot.
    */
   Path makeRoom() throws IOException {
     deleteOld();
@@ -193,15 +195,23 @@ final class SnapshotDirectory implements StateMachineStorage {
     return unfinished;
   }
 
-  /** Deletes all snapshots but the latest. */
+  /** Deletes all snapshots but the latest and those that other nodes are reading. */
   void deleteOld() throws IOException {
-    for (Path old : all().stream().skip(1).toList()) {
+    for (Path old : all().stream().skip(1).filter(each -> !leases.holds(each)).toList()) {
       DurableFiles.deleteTree(old);
     }
   }
 
+  /** Returns the directory of a snapshot. Throws if it has been deleted. */
+  Path named(String name) throws IOException {
+    return all().stream()
+        .filter(snapshot -> snapshot.getFileName().toString().equals(name))
+        .findFirst()
+        .orElseThrow(() -> new IOException(name + " has been replaced by a later snapshot"));
+  }
+
   /** Returns the directories of the snapshots, the latest first. */
-  List<Path> all() throws IOException {
+  private List<Path> all() throws IOException {
     return newestFirst(place()).stream().map(Named::path).toList();
   }
 
@@ -228,7 +238,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   }
 
   @Override
-  public @Nullable VerifiedSnapshot getLatestSnapshot() {
+  public @Nullable Snapshot getLatestSnapshot() {
     return latest;
   }
 

@@ -9,6 +9,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.ShardHealth;
+import org.raftbroker.cluster.leadership.SnapshotFit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
@@ -41,6 +42,7 @@ public final class ReplicaHealth {
   private final Disk disk;
   private final LongSupplier nanoClock;
   private final long stallLimitMillis;
+  private final CatchUpTracker catchUp;
   private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
 
   // Accessed only by check().
@@ -81,7 +83,8 @@ public final class ReplicaHealth {
     void reportServingState();
   }
 
-  private record Report(Health health, long receivedNanos, boolean isSnapshotTooLarge) {}
+  /** {@code snapshotFit} is null unless the follower needs a snapshot. */
+  private record Report(Health health, long receivedNanos, @Nullable SnapshotFit snapshotFit) {}
 
   public ReplicaHealth(
       String selfId,
@@ -95,6 +98,7 @@ public final class ReplicaHealth {
     this.disk = disk;
     this.nanoClock = nanoClock;
     this.stallLimitMillis = stallLimitMillis;
+    this.catchUp = new CatchUpTracker(nanoClock);
     this.writing = new StallTimer(checkPeriodMillis);
     this.applying = new StallTimer(checkPeriodMillis);
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
@@ -112,6 +116,9 @@ public final class ReplicaHealth {
     if (!replica.isStarted()) {
       isHeldBack = false;
     }
+    if (isLeader || !replica.isStarted()) {
+      catchUp.reset();
+    }
     if (isLeader || !replica.isIntact()) {
       fromLeader = HealthRequest.getDefaultInstance();
     }
@@ -120,7 +127,8 @@ public final class ReplicaHealth {
     }
     record(findImpairment());
     boolean hasYielded = yieldsLeadership;
-    yieldsLeadership = !isLeader && (isStalled() || fromLeader.getHeldBack());
+    yieldsLeadership =
+        !isLeader && (isStalled() || fromLeader.getHeldBack() || catchUp.isFarBehind());
     if (yieldsLeadership != hasYielded) {
       replica.reportServingState();
     }
@@ -179,7 +187,7 @@ public final class ReplicaHealth {
         Math.max(stallMillis, disk.typicalMillis()),
         reachesLeader,
         wantsToLead,
-        !replica.isIntact());
+        !replica.isIntact() || catchUp.isFarBehind());
   }
 
   /** See {@link ShardHealth#slowMillis}. */
@@ -211,15 +219,32 @@ public final class ReplicaHealth {
     return own(reachesLeader).toProto();
   }
 
-  /** Records a follower's health report, and the free space that it needs for a snapshot, or 0. */
-  public void heard(String followerId, Health health, long snapshotBytes) {
+  /**
+   * Records a follower's health report.
+   *
+   * @param snapshotFit null unless the follower needs a snapshot
+   */
+  public void heard(String followerId, Health health, @Nullable SnapshotFit snapshotFit) {
     reportByFollower.put(
         followerId,
         new Report(
-            snapshotBytes > 0 ? health.catchingUp() : health,
+            snapshotFit == null ? health : health.catchingUp(),
             nanoClock.getAsLong(),
-            snapshotBytes > health.freeBytes()));
+            snapshotFit));
     update();
+  }
+
+  /** Returns the followers whose snapshot fits only instead of their old replica, sorted by ID. */
+  public List<String> followersWithoutRoom() {
+    return reportByFollower.entrySet().stream()
+        .filter(report -> report.getValue().snapshotFit == SnapshotFit.INSTEAD)
+        .map(Map.Entry::getKey)
+        .sorted()
+        .toList();
+  }
+
+  public CatchUpTracker catchUp() {
+    return catchUp;
   }
 
   /** Returns the result of the last check. Only a leader knows the health of other replicas. */
@@ -238,7 +263,10 @@ public final class ReplicaHealth {
    */
   public boolean holdsBack(String followerId) {
     Report report = reportByFollower.get(followerId);
-    return shard.holdsBack(followerId) || (report != null && report.isSnapshotTooLarge);
+    return shard.holdsBack(followerId)
+        || (report != null
+            && report.snapshotFit != null
+            && report.snapshotFit != SnapshotFit.BESIDE);
   }
 
   /** Returns the error for publishes if the shard's disks are full, or null otherwise. */
@@ -260,8 +288,8 @@ public final class ReplicaHealth {
   }
 
   /**
-   * Returns whether this follower is making no progress, so that its node should read from other
-   * replicas.
+   * Returns whether this follower is far behind or making no progress, so that its node should read
+   * from other replicas.
    */
   public boolean yieldsLeadership() {
     return yieldsLeadership;

@@ -150,16 +150,19 @@ final class LogFilesTest {
     Files.write(current.resolve("log_inprogress_30"), new LogSegment(30, 2, 100).bytes);
     LogFiles files = new LogFiles(group);
 
-    files.shorten(NO_SNAPSHOT, 0);
+    RetainedLog retained = new RetainedLog(group);
+
+    files.shorten(NO_SNAPSHOT, 0, retained);
     assertThat(names()).hasSize(5);
 
-    files.shorten(24, Files.size(current.resolve("log_15-19")));
+    files.shorten(24, Files.size(current.resolve("log_15-19")), retained);
     assertThat(names()).hasSize(4).startsWith("log_15-19");
 
-    files.shorten(24, 0);
+    files.shorten(24, 0, retained);
     assertThat(names()).containsExactly("log_20-24", "log_25-29", "log_inprogress_30");
 
-    files.shorten(31, 0);
+    files.shorten(31, 0, retained);
+    assertThat(retained.firstIndex(30)).isEqualTo(10);
     assertThat(names()).containsExactly("log_inprogress_30");
   }
 

@@ -8,10 +8,15 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -19,9 +24,10 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.raft.replica.CatchUpThrottle;
-import org.raftbroker.raft.replica.SnapshotReservations;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.proto.cluster.HealthRequest;
 
 /**
  * Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
@@ -33,18 +39,87 @@ final class RaftRequestHandlerTest {
   private final CompletableFuture<AppendEntriesReplyProto> written = new CompletableFuture<>();
   private boolean alive = true;
   private boolean started = true;
+  private final AtomicInteger roomChecks = new AtomicInteger();
+  private final List<Integer> entryCounts = new CopyOnWriteArrayList<>();
   private final RaftRequestHandler responses =
-      new RaftRequestHandler(
-          server(),
-          new CatchUpThrottle(1 << 20, System::nanoTime),
-          new SnapshotReservations<>(() -> Long.MAX_VALUE, System::nanoTime),
-          group -> false,
-          group -> started,
-          group -> {
-            throw new AssertionError("nobody votes");
-          },
-          request -> request.getLeader(),
-          "n1"::equals);
+      new RaftRequestHandler(server(), new OneReplica(), "n1"::equals);
+
+  /** A replica that has no memory for entries until it has been asked {@code roomChecks} times. */
+  private final class OneReplica
+      implements RaftRequestHandler.Replicas, RaftRequestHandler.Receiver {
+    @Override
+    public RaftRequestHandler.@Nullable Receiver receiver(RaftGroupId group) {
+      return started ? this : null;
+    }
+
+    @Override
+    public TermRecord term(RaftGroupId group) {
+      throw new AssertionError("nobody votes");
+    }
+
+    @Override
+    public HealthReport health(String from, HealthRequest request) {
+      return request.getLeader();
+    }
+
+    @Override
+    public SnapshotSource snapshots(int shard) {
+      throw new AssertionError("nobody downloads");
+    }
+
+    @Override
+    public void throttle(long bytes) {}
+
+    @Override
+    public boolean hasRoom(RaftServer.Division division) {
+      return roomChecks.decrementAndGet() < 0;
+    }
+
+    @Override
+    public void onAppended(AppendEntriesRequestProto request, AppendResult result) {
+      entryCounts.add(request.getEntriesCount());
+    }
+
+    @Override
+    public InstallSnapshotReplyProto install(
+        RaftServer server, InstallSnapshotRequestProto request) {
+      throw new AssertionError("nobody installs");
+    }
+  }
+
+  /**
+   * Regression test: a follower accepted entries faster than it applied them, until it ran out of
+   * memory.
+   */
+  @Test
+  void entriesWaitForMemoryAndCountAsHeartbeatsMeanwhile() throws Exception {
+    roomChecks.set(1);
+    written.complete(AppendEntriesReplyProto.getDefaultInstance());
+
+    responses.answer("n1", RaftMethod.APPEND.number, requestWithEntry());
+
+    assertThat(entryCounts).containsExactly(0, 1);
+  }
+
+  @Test
+  void deposedLeaderDoesNotWaitForMemory() throws Exception {
+    roomChecks.set(Integer.MAX_VALUE);
+    written.complete(
+        AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build());
+
+    byte[] reply = responses.answer("n1", RaftMethod.APPEND.number, requestWithEntry());
+
+    assertThat(AppendEntriesReplyProto.parseFrom(reply).getResult())
+        .isEqualTo(AppendResult.NOT_LEADER);
+    assertThat(entryCounts).containsExactly(0);
+  }
+
+  private static byte[] requestWithEntry() throws IOException {
+    return AppendEntriesRequestProto.parseFrom(REQUEST).toBuilder()
+        .addEntries(LogEntryProto.getDefaultInstance())
+        .build()
+        .toByteArray();
+  }
 
   @Test
   void newLeaderRequestWaitsForOldLeaderWrite() throws Exception {

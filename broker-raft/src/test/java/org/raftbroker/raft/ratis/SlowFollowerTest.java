@@ -20,20 +20,17 @@ class SlowFollowerTest {
   private static final int PUBLISHES = 100;
 
   /**
-   * Each node caches two 4 MiB log segments. The long timeout avoids elections, because a replica
-   * that cannot apply entries could not respond as the leader.
+   * A follower accepts 16 MiB of unapplied entries. The long timeout avoids elections, because a
+   * replica that cannot apply entries could not respond as the leader.
    */
   private static final RaftConfig CALM =
-      new RaftConfig(Duration.ofSeconds(3), 4 << 20, 96 << 20, 256 << 20, 200_000, 2_000, 64 << 20);
+      new RaftConfig(Duration.ofSeconds(3), 4 << 20, 32 << 20, 256 << 20, 200_000, 2_000, 64 << 20);
 
   @TempDir Path directory;
 
-  /**
-   * By default, Ratis keeps in memory every entry that the follower has in its log but not in its
-   * store.
-   */
+  /** Ratis keeps in memory every entry that the follower has in its log but not in its store. */
   @Test
-  void followerKeepsUnappliedEntriesOnDisk() throws Exception {
+  void followerAcceptsOnlyTheEntriesThatFitIntoItsMemory() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, CALM)) {
       // Wait until n1 leads. Otherwise leadership would move to n1 later, even if n1 cannot apply
       // entries.
@@ -49,8 +46,9 @@ class SlowFollowerTest {
         }
         long last = leader.shard(0).status().replica().commitIndex();
         await()
+            .during(Duration.ofSeconds(1))
             .atMost(ThreeReplicas.TIMEOUT)
-            .until(() -> slow.shard(0).status().replica().commitIndex() >= last);
+            .until(() -> slow.shard(0).status().replica().commitIndex() < last - PUBLISHES / 2);
 
         assertThat(usedBytes() - before).isLessThan(PUBLISHES * MIB * 3L / 4);
       } finally {

@@ -9,6 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.leadership.Health;
+import org.raftbroker.cluster.leadership.SnapshotFit;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.DiskConfig;
 
@@ -31,8 +32,8 @@ final class ReplicaHealthTest {
   /** Such a voter may lack only a few large entries, but a quorum that needs it cannot commit. */
   @Test
   void voterThatNeedsASnapshotIsCatchingUp() {
-    health.heard("n2", REPORT, 2_000);
-    health.heard("n3", REPORT, 0);
+    health.heard("n2", REPORT, SnapshotFit.NONE);
+    health.heard("n3", REPORT, null);
 
     assertThat(health.shard().followers().values())
         .extracting(Health::isCatchingUp)
@@ -42,7 +43,7 @@ final class ReplicaHealthTest {
   /** A learner that returns with enough space would otherwise be told to abandon its new copy. */
   @Test
   void departedLearnerIsNoLongerHeldBack() {
-    health.heard("n4", REPORT, 2_000);
+    health.heard("n4", REPORT, SnapshotFit.NONE);
     assertThat(health.request("n4").getHeldBack()).isTrue();
 
     await()

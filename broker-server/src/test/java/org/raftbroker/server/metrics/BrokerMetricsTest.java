@@ -192,7 +192,8 @@ class BrokerMetricsTest {
                 null,
                 new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000, false),
                 false,
-                List.of("n1"));
+                List.of("n1"),
+                null);
     damaged.status =
         () ->
             new ReplicaStatus(
@@ -208,7 +209,8 @@ class BrokerMetricsTest {
                 "damaged",
                 ArchiveState.NONE,
                 false,
-                List.of());
+                List.of(),
+                null);
     metrics.watch(TestShard.combine(shards));
 
     assertThat(lines("broker_archive_backlog_messages{"))

@@ -376,7 +376,8 @@ public final class RocksStores implements AutoCloseable {
     return files(directory).stream().filter(RocksStores::isTable).sorted().toList();
   }
 
-  private static boolean isTable(Path file) {
+  /** Returns whether a file of a store or checkpoint is an immutable SST file. */
+  public static boolean isTable(Path file) {
     return file.getFileName().toString().endsWith(".sst");
   }
 

@@ -81,7 +81,7 @@ class RatisDefectsTest {
     ratis.append(0, entries);
 
     assertThat(ratis.division().getTransactionManager().getMap().size())
-        .as(ifFixed("delete UnappliedEntries"))
+        .as(ifFixed("reconsider ApplyWindow"))
         .isEqualTo(entries);
   }
 

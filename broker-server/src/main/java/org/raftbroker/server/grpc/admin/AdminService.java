@@ -20,6 +20,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.CatchUp;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsResponse;
 import org.raftbroker.proto.admin.Member.State;
@@ -28,6 +29,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.SubscriptionDescription;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.TransferLeadershipResponse;
+import org.raftbroker.raft.CatchUpStatus;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
@@ -165,7 +167,18 @@ public record AdminService(
   }
 
   private static Replica replica(ReplicaStatus status) {
-    return Replica.newBuilder()
+    Replica.Builder replica = Replica.newBuilder();
+    CatchUpStatus catchUp = status.catchUp();
+    if (catchUp != null) {
+      replica
+          .getCatchUpBuilder()
+          .setKind(catchUp.isSnapshot() ? CatchUp.Kind.SNAPSHOT : CatchUp.Kind.LOG)
+          .setReceivedBytes(catchUp.receivedBytes())
+          .setRemainingBytes(catchUp.remainingBytes())
+          .setBytesPerSecond(catchUp.bytesPerSecond())
+          .setRemainingSeconds(catchUp.remainingSeconds());
+    }
+    return replica
         .setShard(status.shard())
         .setRole(role(status.role()))
         .setLeaderId(Objects.requireNonNullElse(status.leaderId(), ""))

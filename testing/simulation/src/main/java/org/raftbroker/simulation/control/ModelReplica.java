@@ -411,6 +411,7 @@ final class ModelReplica implements ControlledReplica, Voters {
         lastIndex,
         voterIds(),
         lagByFollower(),
+        List.of(),
         shardHealth());
   }
 

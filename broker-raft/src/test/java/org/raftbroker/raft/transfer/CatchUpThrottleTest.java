@@ -1,4 +1,4 @@
-package org.raftbroker.raft.replica;
+package org.raftbroker.raft.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.replica;
+package org.raftbroker.raft.transfer;
 
 import java.io.IOException;
 import java.util.HashMap;
@@ -9,52 +9,50 @@ import java.util.function.LongSupplier;
 /**
  * Reserves disk space for the snapshots that a node is receiving. Snapshots that fit individually
  * would otherwise fill the disk together, fail together, and start over forever. Thread-safe.
- *
- * @param <G> the ID of a Raft group
  */
-public final class SnapshotReservations<G> {
+public final class SnapshotReservations {
   /** The time without a chunk after which a transfer counts as abandoned. */
   private static final long EXPIRY_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  private final LongSupplier freeBytes;
+  private final LongSupplier roomBytes;
   private final LongSupplier nanoClock;
-  private final Map<G, Reservation> byGroup = new HashMap<>();
+  private final Map<Integer, Reservation> byShard = new HashMap<>();
 
   private record Reservation(long remainingBytes, long renewedNanos) {}
 
-  public SnapshotReservations(LongSupplier freeBytes, LongSupplier nanoClock) {
-    this.freeBytes = freeBytes;
+  public SnapshotReservations(LongSupplier roomBytes, LongSupplier nanoClock) {
+    this.roomBytes = roomBytes;
     this.nanoClock = nanoClock;
   }
 
-  /** Starts a transfer, replacing the group's previous one. Throws if the snapshot does not fit. */
-  public synchronized void reserve(G group, long bytes) throws IOException {
-    byGroup.remove(group);
-    long available = freeBytes.getAsLong() - reservedByOthers(group);
+  /** Starts a transfer, replacing the shard's previous one. Throws if the snapshot does not fit. */
+  public synchronized void reserve(int shard, long bytes) throws IOException {
+    byShard.remove(shard);
+    long available = roomBytes.getAsLong() - reservedByOthers(shard);
     if (bytes > available) {
       throw new IOException(
           "the snapshot needs %s bytes, but the disk has room for %s; free some space"
               .formatted(bytes, available));
     }
-    byGroup.put(group, new Reservation(bytes, nanoClock.getAsLong()));
+    byShard.put(shard, new Reservation(bytes, nanoClock.getAsLong()));
   }
 
   /** Records a chunk, which now occupies the space that was reserved for it. */
-  public synchronized void received(G group, long bytes) {
-    byGroup.computeIfPresent(
-        group,
+  public synchronized void received(int shard, long bytes) {
+    byShard.computeIfPresent(
+        shard,
         (key, before) -> new Reservation(before.remainingBytes - bytes, nanoClock.getAsLong()));
   }
 
-  /** Ends the group's transfer, and returns whether it had one. */
-  public synchronized boolean release(G group) {
-    return byGroup.remove(group) != null;
+  /** Ends the shard's transfer, and returns whether it had one. */
+  public synchronized boolean release(int shard) {
+    return byShard.remove(shard) != null;
   }
 
-  /** Returns the number of bytes that the other groups have yet to receive. */
-  public synchronized long reservedByOthers(G group) {
-    return byGroup.entrySet().stream()
-        .filter(entry -> !entry.getKey().equals(group))
+  /** Returns the number of bytes that the other shards have yet to receive. */
+  public synchronized long reservedByOthers(int shard) {
+    return byShard.entrySet().stream()
+        .filter(entry -> entry.getKey() != shard)
         .map(Map.Entry::getValue)
         .filter(reservation -> nanoClock.getAsLong() - reservation.renewedNanos < EXPIRY_NANOS)
         .mapToLong(Reservation::remainingBytes)

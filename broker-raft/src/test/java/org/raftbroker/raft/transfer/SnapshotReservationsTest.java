@@ -1,4 +1,4 @@
-package org.raftbroker.raft.replica;
+package org.raftbroker.raft.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
@@ -9,29 +9,29 @@ import org.junit.jupiter.api.Test;
 
 final class SnapshotReservationsTest {
   private long nanos;
-  private final SnapshotReservations<String> reservations =
-      new SnapshotReservations<>(() -> 100, () -> nanos);
+  private final SnapshotReservations reservations =
+      new SnapshotReservations(() -> 100, () -> nanos);
 
   @Test
   void snapshotsThatFitOnlyIndividuallyTakeTurns() throws IOException {
-    reservations.reserve("a", 60);
+    reservations.reserve(0, 60);
 
     assertThatIOException()
-        .isThrownBy(() -> reservations.reserve("b", 60))
+        .isThrownBy(() -> reservations.reserve(1, 60))
         .withMessageContaining("has room for 40");
-    assertThat(reservations.reservedByOthers("a")).isZero();
+    assertThat(reservations.reservedByOthers(0)).isZero();
 
-    assertThat(reservations.release("a")).isTrue();
-    reservations.reserve("b", 60);
+    assertThat(reservations.release(0)).isTrue();
+    reservations.reserve(1, 60);
   }
 
   @Test
   void reservationShrinksWithEachChunkAndExpiresWithoutOne() throws IOException {
-    reservations.reserve("a", 60);
+    reservations.reserve(0, 60);
     nanos += TimeUnit.MINUTES.toNanos(1);
-    assertThat(reservations.reservedByOthers("b")).isZero();
+    assertThat(reservations.reservedByOthers(1)).isZero();
 
-    reservations.received("a", 10);
-    assertThat(reservations.reservedByOthers("b")).isEqualTo(50);
+    reservations.received(0, 10);
+    assertThat(reservations.reservedByOthers(1)).isEqualTo(50);
   }
 }

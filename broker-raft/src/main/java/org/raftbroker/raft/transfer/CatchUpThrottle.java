@@ -1,14 +1,13 @@
-package org.raftbroker.raft.replica;
+package org.raftbroker.raft.transfer;
 
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
 /**
- * Throttles the snapshots and log entries that this node receives for learners. The rate limit is
- * shared by all learners. It also applies backpressure to the senders, because each sender has one
- * request in flight at a time. Entries for up-to-date replicas are never delayed. Thread-safe;
- * blocks.
+ * Throttles the snapshots that this node receives, and the log entries for its learners. The rate
+ * limit is shared by all replicas. It also applies backpressure to the senders, because each sender
+ * has one request in flight at a time. Entries for voters are never delayed, because the quorum may
+ * need them. Thread-safe; blocks.
  */
 public final class CatchUpThrottle {
   private final long bytesPerSecond;
@@ -25,6 +24,11 @@ public final class CatchUpThrottle {
     this.paidUntilNanos = nanoClock.getAsLong();
   }
 
+  /** Returns how long the given bytes take at the rate limit. */
+  long nanosFor(long bytes) {
+    return (long) (bytes * 1e9 / bytesPerSecond);
+  }
+
   /** Blocks until the rate limit admits the given bytes. */
   public void acquire(long bytes) {
     LockSupport.parkNanos(nanosToWait(bytes));
@@ -36,7 +40,7 @@ public final class CatchUpThrottle {
   synchronized long nanosToWait(long bytes) {
     long now = nanoClock.getAsLong();
     long begin = paidUntilNanos - now > 0 ? paidUntilNanos : now;
-    paidUntilNanos = begin + bytes * TimeUnit.SECONDS.toNanos(1) / bytesPerSecond;
+    paidUntilNanos = begin + nanosFor(bytes);
     return begin - now;
   }
 }

@@ -1,0 +1,304 @@
+package org.raftbroker.raft.transfer;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.cluster.DownloadProgress;
+import org.raftbroker.proto.cluster.ListSnapshotRequest;
+import org.raftbroker.proto.cluster.ReadSnapshotRequest;
+import org.raftbroker.proto.cluster.SnapshotChunk;
+import org.raftbroker.proto.cluster.SnapshotFile;
+import org.raftbroker.proto.cluster.SnapshotListing;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Downloads a snapshot for a replica, while its leader asks for one.
+ *
+ * <p>Every replica's store has different files. A download therefore starts at the leader, but
+ * stays with that source after an election. If the source restarts or replaces its snapshot, the
+ * download continues with the files of the latest snapshot that are missing. The source verifies
+ * each SST file as it sends it, and each chunk carries a checksum.
+ *
+ * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
+ * call to the source.
+ */
+public final class SnapshotDownload {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotDownload.class);
+
+  /** How long a download continues without a request. Spans an election. */
+  private static final long REQUEST_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  private static final long MAX_SOURCE_WAIT_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+  /** Estimates the cost of starting over if the rate limit is higher than a typical disk's rate. */
+  private static final long MIN_NANOS_PER_BYTE = 15;
+
+  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+  private final int shard;
+  private final Context context;
+  private final AtomicBoolean isRunning = new AtomicBoolean();
+  private volatile @Nullable Request requested;
+  private volatile DownloadProgress progress = DownloadProgress.getDefaultInstance();
+
+  // All guarded by "this".
+  private final PartialSnapshot files;
+  private @Nullable SnapshotListing listing;
+  private long totalBytes;
+  private boolean isClosed;
+
+  // Confined to the thread that calls step().
+  private long sourceSeenNanos;
+  private boolean isFailing;
+
+  /** The other nodes' snapshots. Calls block. */
+  public interface Sources {
+    SnapshotListing list(String memberId, ListSnapshotRequest request) throws IOException;
+
+    SnapshotChunk read(String memberId, ReadSnapshotRequest request) throws IOException;
+  }
+
+  /**
+   * The resources that all downloads of a node share.
+   *
+   * @param threads runs each download, which blocks
+   */
+  public record Context(
+      Sources sources,
+      CatchUpThrottle throttle,
+      SnapshotReservations reservations,
+      LongSupplier nanoClock,
+      Executor threads) {}
+
+  private record Request(String leaderId, long minIndex, long nanos) {}
+
+  /** Creates a download that keeps its files in {@code directory}, and reuses those that exist. */
+  public SnapshotDownload(int shard, Path directory, Context context) throws IOException {
+    this.shard = shard;
+    this.context = context;
+    this.files = new PartialSnapshot(directory);
+    publishProgress();
+  }
+
+  /** Starts or continues the download of a snapshot with at least the given index. */
+  public void request(String leaderId, long minIndex) {
+    requested = new Request(leaderId, minIndex, now());
+    if (isRunning.compareAndSet(false, true)) {
+      context.threads.execute(this::run);
+    }
+  }
+
+  /** Stops the download and keeps its files. */
+  public void pause() {
+    requested = null;
+  }
+
+  /** Returns whether the leader is waiting for the download. */
+  public boolean isRequested() {
+    Request request = requested;
+    return request != null && now() - request.nanos < REQUEST_NANOS;
+  }
+
+  public DownloadProgress progress() {
+    return progress;
+  }
+
+  private void run() {
+    try {
+      sourceSeenNanos = now();
+      while (step()) {
+        if (isFailing) {
+          LockSupport.parkNanos(RETRY_NANOS);
+        }
+      }
+    } finally {
+      context.reservations.release(shard);
+      synchronized (this) {
+        // Listing the snapshot again also reserves its space again.
+        listing = progress.getComplete() ? listing : null;
+      }
+      isRunning.set(false);
+    }
+  }
+
+  /** Lists the snapshot or receives one chunk. Returns whether there is more to do. */
+  private boolean step() {
+    Request request = requested;
+    if (request == null || !isRequested()) {
+      return false;
+    }
+    try {
+      boolean continues = advance(request);
+      isFailing = false;
+      return continues;
+    } catch (IOException e) {
+      log.atLevel(isFailing ? Level.DEBUG : Level.WARN)
+          .addKeyValue("shard", shard)
+          .addKeyValue("why", e.toString())
+          .log("snapshot download interrupted; retrying");
+      isFailing = true;
+      synchronized (this) {
+        listing = null;
+      }
+      return true;
+    }
+  }
+
+  private boolean advance(Request request) throws IOException {
+    String source;
+    ReadSnapshotRequest next = null;
+    synchronized (this) {
+      if (isClosed) {
+        return false;
+      }
+      source = source(request);
+      if (listing != null && listing.getIndex() >= request.minIndex) {
+        SnapshotFile file = files.next();
+        if (file == null) {
+          return false;
+        }
+        next =
+            ReadSnapshotRequest.newBuilder()
+                .setShard(shard)
+                .setSnapshot(listing.getName())
+                .setFile(file)
+                .setOffset(files.offset())
+                .build();
+      }
+    }
+    if (next == null) {
+      var asked = ListSnapshotRequest.newBuilder().setShard(shard).setMinIndex(request.minIndex);
+      SnapshotListing listed = context.sources.list(source, asked.build());
+      sourceSeenNanos = now();
+      select(source, listed);
+    } else {
+      SnapshotChunk chunk = context.sources.read(source, next);
+      sourceSeenNanos = now();
+      append(next, chunk);
+      context.throttle.acquire(chunk.getData().size());
+    }
+    return true;
+  }
+
+  /** Waits for a failed source as long as it would take to receive its files from the leader. */
+  private String source(Request request) {
+    String previous = files.source();
+    long bytes = files.receivedBytes();
+    long restartNanos = Math.max(context.throttle.nanosFor(bytes), bytes * MIN_NANOS_PER_BYTE);
+    return previous == null
+            || (isFailing
+                && now() - sourceSeenNanos >= Math.min(restartNanos, MAX_SOURCE_WAIT_NANOS))
+        ? request.leaderId
+        : previous;
+  }
+
+  private synchronized void select(String source, SnapshotListing listed) throws IOException {
+    if (isClosed || requested == null) {
+      return;
+    }
+    listing = null;
+    files.select(source, listed);
+    totalBytes = listed.getFilesList().stream().mapToLong(SnapshotFile::getBytes).sum();
+    try {
+      context.reservations.reserve(shard, totalBytes - files.receivedBytes());
+      listing = listed;
+    } finally {
+      publishProgress();
+    }
+    log.atInfo()
+        .addKeyValue("shard", shard)
+        .addKeyValue("source", source)
+        .addKeyValue("index", listed.getIndex())
+        .addKeyValue("bytes", totalBytes)
+        .addKeyValue("reusedBytes", files.receivedBytes())
+        .log("downloading a snapshot");
+  }
+
+  private synchronized void append(ReadSnapshotRequest read, SnapshotChunk chunk)
+      throws IOException {
+    if (isClosed || listing == null) {
+      return;
+    }
+    ByteString data = chunk.getData();
+    long leftBytes = read.getFile().getBytes() - read.getOffset();
+    if (!chunk.equals(chunk(data))
+        || data.size() > leftBytes
+        || (data.isEmpty() && leftBytes > 0)) {
+      throw new IOException("a chunk of " + read.getFile().getName() + " was corrupted in transit");
+    }
+    files.append(data.asReadOnlyByteBuffer());
+    context.reservations.received(shard, data.size());
+    publishProgress();
+  }
+
+  /** Returns a chunk with its checksum. */
+  public static SnapshotChunk chunk(ByteString data) {
+    CRC32C crc = new CRC32C();
+    crc.update(data.asReadOnlyByteBuffer());
+    return SnapshotChunk.newBuilder().setData(data).setCrc32C((int) crc.getValue()).build();
+  }
+
+  private synchronized void publishProgress() {
+    var next =
+        DownloadProgress.newBuilder()
+            .setTotalBytes(totalBytes)
+            .setReceivedBytes(files.receivedBytes());
+    if (listing != null) {
+      next.setTerm(listing.getTerm())
+          .setIndex(listing.getIndex())
+          .setComplete(files.next() == null);
+    }
+    progress = next.build();
+  }
+
+  /**
+   * Durably links the downloaded files into a new directory on the same file system.
+   *
+   * @throws IOException unless the snapshot with the given index is complete
+   */
+  public synchronized void linkInto(Path target, long index) throws IOException {
+    if (isClosed || listing == null || listing.getIndex() != index || files.next() != null) {
+      throw new IOException("the snapshot with index " + index + " has not been downloaded");
+    }
+    try {
+      files.linkInto(target, listing);
+    } catch (IOException e) {
+      listing = null; // the next request finds out which files are missing
+      publishProgress();
+      throw e;
+    }
+  }
+
+  /** Stops the download and deletes its files. Does not block if there are none. */
+  public void discard() throws IOException {
+    requested = null;
+    if (isRunning.get() || progress.getReceivedBytes() > 0) {
+      synchronized (this) {
+        if (!isClosed) {
+          listing = null;
+          totalBytes = 0;
+          files.delete();
+          publishProgress();
+        }
+      }
+    }
+  }
+
+  /** Stops the download for good, and keeps its files. They do not change after this call. */
+  public synchronized void close() {
+    isClosed = true;
+  }
+
+  private long now() {
+    return context.nanoClock.getAsLong();
+  }
+}
