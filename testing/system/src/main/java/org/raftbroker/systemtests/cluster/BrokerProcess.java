@@ -269,12 +269,26 @@ public final class BrokerProcess {
   }
 
   public long residentBytes() {
-    try (Stream<String> lines = Files.lines(Path.of("/proc/" + pid() + "/status"))) {
+    return procValue("status", "VmRSS") * 1024;
+  }
+
+  /** Returns the resident memory that no file backs. */
+  public long anonymousBytes() {
+    return procValue("status", "RssAnon") * 1024;
+  }
+
+  /** Returns what the process has passed to write calls since its start, including to sockets. */
+  public long writtenBytes() {
+    return procValue("io", "wchar");
+  }
+
+  private long procValue(String file, String key) {
+    try (Stream<String> lines = Files.lines(Path.of("/proc/" + pid(), file))) {
       return lines
-          .filter(line -> line.startsWith("VmRSS:"))
-          .mapToLong(line -> Long.parseLong(line.replaceAll("[^0-9]", "")) * 1024)
+          .filter(line -> line.startsWith(key + ":"))
+          .mapToLong(line -> Long.parseLong(line.replaceAll("[^0-9]", "")))
           .findFirst()
-          .orElseThrow(() -> new IllegalStateException("no VmRSS of process " + pid()));
+          .orElseThrow(() -> new IllegalStateException("no " + key + " of process " + pid()));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -117,6 +117,15 @@ final class Brokers {
     return settings.of(1).contains("localRetention:");
   }
 
+  /** Shuts a node down gracefully. */
+  void stop(int n) {
+    BrokerProcess node = cluster.node(n);
+    node.terminate();
+    int exitCode = node.awaitEnd(STOP_TIMEOUT);
+    testbed.report.require(
+        exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
+  }
+
   void killAndErase(int n) {
     cluster.node(n).kill();
     if (power == null) {
@@ -145,10 +154,7 @@ final class Brokers {
   private void restartAll(Path launcher, IntFunction<String> yaml) {
     for (int n : all()) {
       BrokerProcess node = cluster.node(n);
-      node.terminate();
-      int exitCode = node.awaitEnd(STOP_TIMEOUT);
-      testbed.report.require(
-          exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
+      stop(n);
       testbed.workloads(PublishWorkload.class).forEach(Run::awaitProgress);
       node.install(launcher);
       cluster.configure(n, yaml.apply(n));

@@ -36,6 +36,11 @@ final class Report {
     print("FAILED: " + finding);
   }
 
+  void fail(Exception failure) {
+    failure.printStackTrace(out);
+    fail(failure.toString().lines().findFirst().orElseThrow());
+  }
+
   void require(boolean holds, String otherwise) {
     if (!holds) {
       fail(otherwise);
@@ -56,5 +61,10 @@ final class Report {
     out.printf(
         "steps %s, findings %d, seed %d: %s%n",
         countByStep, findings.size(), seed, passed() ? "PASS" : "FAIL");
+  }
+
+  /** Like {@link #conclude(int)}, for a run that makes no random choices. */
+  void conclude(String summary) {
+    out.printf("%s, findings %d: %s%n", summary, findings.size(), passed() ? "PASS" : "FAIL");
   }
 }

@@ -31,7 +31,7 @@ final class Run {
           new DisasterRecovery(testbed, random).run();
         }
       } catch (Exception e) {
-        fail(e);
+        report.fail(e);
         report.print(testbed.brokerctl().check().output());
       }
       if (!report.passed() && plan.cutsPower()) {
@@ -40,13 +40,8 @@ final class Run {
         testbed.brokers().power().copyDisks(testbed.brokers().all(), "at-the-end");
       }
     } catch (Exception e) {
-      fail(e);
+      report.fail(e);
     }
-  }
-
-  private void fail(Exception failure) {
-    failure.printStackTrace(report.out());
-    report.fail(failure.toString().lines().findFirst().orElseThrow());
   }
 
   private void disturb(Testbed testbed) throws Exception {
