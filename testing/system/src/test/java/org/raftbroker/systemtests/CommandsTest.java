@@ -7,6 +7,7 @@ import java.io.StringWriter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.runner.Runner;
+import org.raftbroker.systemtests.runner.Scale;
 import picocli.CommandLine;
 
 @Tag("system")
@@ -18,6 +19,8 @@ class CommandsTest {
     assertRejected(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
     assertRejected(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
     assertRejected(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
+    assertRejected(Scale.commandLine(), "needs the step backup", "--steps=incremental-backup");
+    assertRejected(Scale.commandLine(), "do not apply", "--long-transfer", "--size=1GiB");
     assertRejected(Compare.commandLine(), "known: [raftbroker, previous, ", "--only", "rabbit");
   }
 
