@@ -219,7 +219,7 @@ public final class Scale implements Callable<Integer> {
     }
     ScaleCheck.compare(small, large).forEach(report::fail);
     return "%s and %s MiB, steps %s"
-        .formatted(bytes / 10 >> 20, bytes >> 20, EnumSet.copyOf(steps));
+        .formatted((bytes / 10) >> 20, bytes >> 20, EnumSet.copyOf(steps));
   }
 
   private void measure(long bytes, int subjects, Path directory, List<Measurement> results)
