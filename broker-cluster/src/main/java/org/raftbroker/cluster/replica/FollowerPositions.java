@@ -19,10 +19,22 @@ public final class FollowerPositions {
   private final LongSupplier nanoClock;
   private final Map<String, Position> positionByMember = new ConcurrentHashMap<>();
 
+  // Guarded by "this".
+  private long electedTerm = -1;
+  private long electedIndex = Long.MAX_VALUE - 1;
+
   private record Position(long term, long index, boolean isPaused, long reportedNanos) {}
 
   public FollowerPositions(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
+  }
+
+  /** Records the end of the leader's log. Only the first call in a term has an effect. */
+  public synchronized void lead(long term, long lastIndex) {
+    if (electedTerm != term) {
+      electedTerm = term;
+      electedIndex = lastIndex;
+    }
   }
 
   /**
@@ -44,15 +56,17 @@ public final class FollowerPositions {
    * @param firstCheapIndex the first entry from which the log is worth keeping for an absent
    *     replica
    */
-  public long firstNeeded(
+  public synchronized long firstNeeded(
       Collection<String> members, long term, long firstIndex, long firstCheapIndex) {
     positionByMember.keySet().retainAll(members);
     long first = Long.MAX_VALUE;
     for (String member : members) {
       Position position = positionByMember.get(member);
       if (position == null || position.term != term) {
-        // The replica may be anywhere, because it has not responded to this leader.
-        first = Math.min(first, firstCheapIndex);
+        // The replica has not responded to this leader, so it may be anywhere before the election.
+        if (electedIndex + 1 >= Math.max(firstIndex, firstCheapIndex)) {
+          first = Math.min(first, firstCheapIndex);
+        }
       } else if (position.index + 1
           >= (isReceiving(position) ? firstIndex : Math.max(firstIndex, firstCheapIndex))) {
         // Raft's consistency check also needs the last entry that the replica has.

@@ -149,8 +149,12 @@ final class LogCompaction {
     }
     RaftLog raftLog = division.getRaftLog();
     long erasedIndex = replica.erasedIndex();
-    if (erasedIndex >= raftLog.getStartIndex()) {
-      keptIndex = Math.max(keptIndex, replica.logFiles.afterClosedUpTo(erasedIndex));
+    long afterErased =
+        erasedIndex < RatisReplica.logStart(raftLog)
+            ? 0
+            : replica.logFiles.afterClosedUpTo(erasedIndex);
+    if (afterErased > 0) {
+      keptIndex = Math.max(keptIndex, afterErased);
     }
     long needed = disk.isLow() ? Long.MAX_VALUE : firstNeeded(division, erasedIndex);
     try {
@@ -179,10 +183,12 @@ final class LogCompaction {
       firstCheap = Math.max(firstCheap, retained.firstWithin(replica.copyBytes(), Long.MAX_VALUE));
     }
     if (division.getInfo().isLeader()) {
+      long term = division.getInfo().getCurrentTerm();
+      replica.positions.lead(term, division.getRaftLog().getNextIndex() - 1);
       long needed =
           replica.positions.firstNeeded(
               replica.otherMembers(),
-              division.getInfo().getCurrentTerm(),
+              term,
               retained.firstIndex(RatisReplica.logStart(division.getRaftLog())),
               firstCheap);
       // The followers also keep what this replica will need if it fails.

@@ -2,6 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.OptionalLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -9,6 +10,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.raftbroker.proto.cluster.DownloadProgress;
@@ -81,6 +83,13 @@ final class LogReceiver implements RaftRequestHandler.Receiver {
     return window.hasRoom(
             replica.appliedIndex(), division.getRaftLog().getLastCommittedIndex(), maxBytes)
         && !awaitsSnapshot;
+  }
+
+  @Override
+  public int prepare(RaftServer.Division division, List<LogEntryProto> entries) throws IOException {
+    return entries.isEmpty() || replica.health().catchUp().status() == null
+        ? entries.size()
+        : OpenSegment.extendFor(entries, division, replica.logFiles);
   }
 
   @Override

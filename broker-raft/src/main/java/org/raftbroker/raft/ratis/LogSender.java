@@ -3,6 +3,7 @@ package org.raftbroker.raft.ratis;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.UUID;
@@ -89,7 +90,8 @@ final class LogSender extends LogAppenderBase {
   private volatile boolean needsSnapshot;
   private boolean sendsSnapshot;
   private HealthReport report = HealthReport.getDefaultInstance();
-  private @Nullable TermIndex installed;
+  // The last entry of the last request or snapshot that was sent.
+  private @Nullable TermIndex lastSent;
   private long askedNanos = System.nanoTime() - IDLE_HEALTH_NANOS;
   private String lastDefect = "";
 
@@ -259,10 +261,17 @@ final class LogSender extends LogAppenderBase {
 
   /** Returns the term and index of an entry, or null if they are no longer known. */
   private @Nullable TermIndex termIndex(long index) throws IOException {
-    TermIndex known =
-        installed != null && installed.getIndex() == index ? installed : getPrevious(index + 1);
-    LogEntryProto retained = known == null && index >= 0 ? reader.get(index) : null;
-    return retained == null ? known : TermIndex.valueOf(retained);
+    TermIndex known = getPrevious(index + 1);
+    if (known != null || index < 0) {
+      return known;
+    }
+    for (TermIndex remembered : Arrays.asList(lastSent, stateMachine().loadedEntry)) {
+      if (remembered != null && remembered.getIndex() == index) {
+        return remembered;
+      }
+    }
+    LogEntryProto retained = reader.get(index);
+    return retained == null ? null : TermIndex.valueOf(retained);
   }
 
   private void sendNext(boolean heartbeat) throws IOException {
@@ -282,6 +291,7 @@ final class LogSender extends LogAppenderBase {
     notifiedIndex = Math.max(notifiedIndex, request.getLeaderCommit());
     if (entries > 0) {
       expectNextEntry(pauseNanos);
+      lastSent = TermIndex.valueOf(request.getEntries(entries - 1));
     }
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
@@ -424,7 +434,7 @@ final class LogSender extends LogAppenderBase {
     }
     TermIndex last = TermIndex.valueOf(request.getSnapshotChunk().getTermIndex());
     getFollower().setSnapshotIndex(last.getIndex());
-    installed = last;
+    lastSent = last;
     needsSnapshot = false;
     sendsSnapshot = false;
     return false;

@@ -3,6 +3,7 @@ package org.raftbroker.raft.ratis;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +17,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
@@ -35,6 +37,7 @@ import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionTimer;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -94,6 +97,12 @@ final class RaftRequestHandler implements RpcServer.Responses {
 
     /** Returns whether there is memory for another request with entries. */
     boolean hasRoom(RaftServer.Division division);
+
+    /**
+     * Prepares the log for entries, and returns how many of them to append before the next call; at
+     * least one, unless there are none. Called under the group's write lock.
+     */
+    int prepare(RaftServer.Division division, List<LogEntryProto> entries) throws IOException;
 
     /** Records the result of a request. Called under the group's write lock. */
     void onAppended(AppendEntriesRequestProto request, AppendResult result) throws IOException;
@@ -201,9 +210,23 @@ final class RaftRequestHandler implements RpcServer.Responses {
       RaftServer.Division division, Receiver receiver, AppendEntriesRequestProto request)
       throws IOException {
     synchronized (lock(division)) {
-      AppendEntriesReplyProto reply = written(division, server.appendEntriesAsync(request));
-      receiver.onAppended(request, reply.getResult());
-      return reply;
+      List<LogEntryProto> entries = request.getEntriesList();
+      int count = receiver.prepare(division, entries);
+      AppendEntriesRequestProto first =
+          count == entries.size()
+              ? request
+              : request.toBuilder().clearEntries().addAllEntries(entries.subList(0, count)).build();
+      AppendEntriesReplyProto reply = written(division, server.appendEntriesAsync(first));
+      receiver.onAppended(first, reply.getResult());
+      if (count == entries.size() || reply.getResult() != AppendResult.SUCCESS) {
+        return reply;
+      }
+      var rest =
+          request.toBuilder()
+              .setPreviousLog(TermIndex.valueOf(entries.get(count - 1)).toProto())
+              .clearEntries()
+              .addAllEntries(entries.subList(count, entries.size()));
+      return append(division, receiver, rest.build());
     }
   }
 

@@ -81,6 +81,12 @@ final class ShardStateMachine extends BaseStateMachine {
   volatile boolean isApplying;
 
   /**
+   * The last entry of the snapshot from which the replica started, or null. The log of a new shard
+   * begins after it, and a follower that starts from the same snapshot needs its term.
+   */
+  volatile @Nullable TermIndex loadedEntry;
+
+  /**
    * Held while a snapshot is taken, to prevent the store and the snapshot directory from being
    * replaced.
    */
@@ -144,6 +150,7 @@ final class ShardStateMachine extends BaseStateMachine {
     if (snapshot == null) {
       return stores.open(home.current());
     }
+    loadedEntry = snapshot.getTermIndex();
     if (stores.exists(home.current())) {
       RocksShardStore store = stores.open(home.current());
       if (store.appliedIndex() >= snapshot.getIndex()) {
@@ -424,6 +431,7 @@ final class ShardStateMachine extends BaseStateMachine {
       }
 
       use(restored(installed.path));
+      loadedEntry = installed.getTermIndex();
       if (before != null) {
         before.close();
         home.dropOld();

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -76,6 +77,11 @@ final class RaftRequestHandlerTest {
     }
 
     @Override
+    public int prepare(RaftServer.Division division, List<LogEntryProto> entries) {
+      return Math.min(2, entries.size());
+    }
+
+    @Override
     public void onAppended(AppendEntriesRequestProto request, AppendResult result) {
       entryCounts.add(request.getEntriesCount());
     }
@@ -96,7 +102,7 @@ final class RaftRequestHandlerTest {
     roomChecks.set(1);
     written.complete(AppendEntriesReplyProto.getDefaultInstance());
 
-    responses.answer("n1", RaftMethod.APPEND.number, requestWithEntry());
+    responses.answer("n1", RaftMethod.APPEND.number, requestWithEntries(1));
 
     assertThat(entryCounts).containsExactly(0, 1);
   }
@@ -107,16 +113,35 @@ final class RaftRequestHandlerTest {
     written.complete(
         AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build());
 
-    byte[] reply = responses.answer("n1", RaftMethod.APPEND.number, requestWithEntry());
+    byte[] reply = responses.answer("n1", RaftMethod.APPEND.number, requestWithEntries(1));
 
     assertThat(AppendEntriesReplyProto.parseFrom(reply).getResult())
         .isEqualTo(AppendResult.NOT_LEADER);
     assertThat(entryCounts).containsExactly(0);
   }
 
-  private static byte[] requestWithEntry() throws IOException {
+  @Test
+  void appendsARequestInTheReceiversParts() throws Exception {
+    written.complete(AppendEntriesReplyProto.getDefaultInstance());
+
+    responses.answer("n1", RaftMethod.APPEND.number, requestWithEntries(5));
+
+    assertThat(entryCounts).containsExactly(2, 2, 1);
+  }
+
+  @Test
+  void appendsNoFurtherPartAfterAMismatch() throws Exception {
+    written.complete(
+        AppendEntriesReplyProto.newBuilder().setResult(AppendResult.INCONSISTENCY).build());
+
+    responses.answer("n1", RaftMethod.APPEND.number, requestWithEntries(5));
+
+    assertThat(entryCounts).containsExactly(2);
+  }
+
+  private static byte[] requestWithEntries(int count) throws IOException {
     return AppendEntriesRequestProto.parseFrom(REQUEST).toBuilder()
-        .addEntries(LogEntryProto.getDefaultInstance())
+        .addAllEntries(Collections.nCopies(count, LogEntryProto.getDefaultInstance()))
         .build()
         .toByteArray();
   }

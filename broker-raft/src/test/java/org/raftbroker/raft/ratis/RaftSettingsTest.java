@@ -62,8 +62,12 @@ class RaftSettingsTest {
   /** Regression test: nine shards with 200,000 small entries each exhausted a node's heap. */
   @Test
   void boundsTotalLogEntriesWithManyShards() {
-    assertThat(RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 1)).isEqualTo(200_000);
-    assertThat(9 * RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 9)).isLessThan(230_000);
+    for (int shards : new int[] {1, 9}) {
+      long entries = (long) shards * RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, shards);
+
+      // A heap histogram shows 340 bytes per entry.
+      assertThat(340 * entries).isBetween(23L << 20, 24L << 20);
+    }
   }
 
   private static int segmentBytes(int shards) {

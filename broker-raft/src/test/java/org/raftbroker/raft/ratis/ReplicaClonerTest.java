@@ -18,6 +18,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.replica.DurableFiles;
 
@@ -49,6 +50,8 @@ class ReplicaClonerTest {
           .until(
               () -> {
                 publish(cluster, "n1");
+                // The log is kept only while it is smaller than the store.
+                cluster.propose(0, Command.noOp(64 << 10));
                 return hasDropped(cluster, "n1", splitIndex)
                     && hasDropped(cluster, "n2", splitIndex);
               });
@@ -63,14 +66,34 @@ class ReplicaClonerTest {
     }
   }
 
-  private boolean hasDropped(ThreeReplicas cluster, String id, long index) throws IOException {
-    Path group =
-        directory
-            .resolve(id)
-            .resolve("raft")
-            .resolve(RaftGroupHandle.id("test", 0).getUuid().toString());
-    return cluster.node(id).shard(0).status().replica().snapshotIndex() > index
-        && new LogFiles(group).segments().get(0).first() > index;
+  private static boolean hasDropped(ThreeReplicas cluster, String id, long index) {
+    return cluster.node(id).firstIndex(0) > index;
+  }
+
+  /** Regression test: the child's leader had forgotten the term of the entry before its log. */
+  @Test
+  void followerThatMissedASplitReceivesTheLogsOfBothShards() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
+      publish(cluster, "n3");
+      cluster.stop("n3");
+      cluster.split(HashRange.ALL);
+      long splitIndex = cluster.node("n1").shard(0).reader().split().logIndex();
+      await()
+          .atMost(ThreeReplicas.TIMEOUT)
+          .until(
+              () -> {
+                publish(cluster, "n1");
+                return cluster.running().stream()
+                    .allMatch(
+                        node -> node.shard(1).status().replica().snapshotIndex() > splitIndex);
+              });
+
+      cluster.place(TWO_SHARDS);
+      cluster.start("n3");
+
+      assertEverythingIsOn(cluster, "n3");
+      assertThat(cluster.node("n3").skipsAhead).as("two starts, no snapshot").hasValue(2);
+    }
   }
 
   @Test

@@ -25,6 +25,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
@@ -335,6 +336,13 @@ final class ThreeReplicas implements AutoCloseable {
 
     ReplicatedShard shard(int number) {
       return ratis.shards().all().get(number);
+    }
+
+    /** Returns the first entry that the node can send to another replica. */
+    long firstIndex(int shard) {
+      RatisReplica replica = ratis.replicas.get(shard);
+      RaftLog raftLog = Objects.requireNonNull(replica.group.replicating()).getRaftLog();
+      return replica.retained.firstIndex(RatisReplica.logStart(raftLog));
     }
 
     Outcome publish(Subject subject, String... bodies) {

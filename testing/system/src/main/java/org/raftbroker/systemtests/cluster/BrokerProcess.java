@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -309,5 +310,23 @@ public final class BrokerProcess {
         + logFile
         + ":\n"
         + String.join("\n", lines.subList(Math.max(0, lines.size() - count), lines.size()));
+  }
+
+  /**
+   * Returns the first log entry of a shard on this node's disk, including those kept for other
+   * replicas.
+   */
+  public long firstLogIndex(int shard) throws IOException {
+    UUID group =
+        UUID.nameUUIDFromBytes(
+            ("raftbroker/systemtests/" + shard).getBytes(StandardCharsets.UTF_8));
+    try (Stream<Path> files = Files.walk(place().dataDirectory().resolve("raft/" + group), 3)) {
+      return files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.startsWith("log_"))
+          .mapToLong(name -> Long.parseLong(name.replaceAll("log_\\D*(\\d+).*", "$1")))
+          .min()
+          .orElse(0);
+    }
   }
 }

@@ -2,6 +2,7 @@ package org.raftbroker.systemtests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
@@ -24,11 +25,8 @@ import org.raftbroker.systemtests.support.OwnCluster;
 class LaggingFollowerTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-  /**
-   * Enough snapshots for the leader to delete the log segments that the follower needs. Snapshots
-   * are taken every 2 MiB, and segments are smaller than 3 MiB.
-   */
-  private static final int SNAPSHOTS_BEHIND = 4;
+  /** Compressible, so that the log soon costs more than a snapshot. */
+  private static final String FILLER = "x".repeat(512 << 10);
 
   private static final String SMALL_LOG =
       """
@@ -50,16 +48,18 @@ class LaggingFollowerTest {
       load.awaitAcknowledged(100, TIMEOUT);
       int leader = cluster.leaderOf(0);
       int follower = leader % cluster.size() + 1;
-      long knownToFollower = replica(cluster, leader).getCommitIndex();
       cluster.node(follower).kill();
+      // The follower may also have entries that were not committed yet.
+      long lastKnown = replica(cluster, leader).getCommitIndex() + 10;
 
-      int snapshotsBefore = snapshotsTaken(cluster, leader);
-      Awaitility.await("snapshots far past what the follower has")
+      Awaitility.await("the leader has given up the entries that the follower lacks")
           .atMost(TIMEOUT)
+          .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
           .until(
-              () ->
-                  replica(cluster, leader).getSnapshotIndex() > knownToFollower
-                      && snapshotsTaken(cluster, leader) > snapshotsBefore + SNAPSHOTS_BEHIND);
+              () -> {
+                cluster.client(leader).publish("filler", FILLER);
+                return cluster.node(leader).firstLogIndex(0) > lastKnown + 1;
+              });
       cluster.restart(follower);
       Awaitility.await("the follower has been sent a snapshot")
           .atMost(TIMEOUT)
@@ -69,10 +69,6 @@ class LaggingFollowerTest {
       FinalChecks.verify(load, reporter);
       assertThat(replica(cluster, follower).getProblem()).isEmpty();
     }
-  }
-
-  private static int snapshotsTaken(LocalCluster cluster, int n) {
-    return cluster.node(n).log().split("snapshot taken").length - 1;
   }
 
   private static Replica replica(LocalCluster cluster, int n) {

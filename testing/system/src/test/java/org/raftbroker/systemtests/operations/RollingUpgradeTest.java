@@ -1,6 +1,5 @@
 package org.raftbroker.systemtests.operations;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -9,7 +8,6 @@ import com.datastax.oss.driver.api.core.CqlSession;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -17,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -240,7 +237,10 @@ class RollingUpgradeTest {
         .until(() -> count(cluster.node(n), SNAPSHOT_RESTORED) >= restored + cluster.shards());
   }
 
-  /** Publishes until the shard's leader has deleted all entries that are in its log now. */
+  /**
+   * Publishes until the shard's leader has deleted all entries that are in its log now. The filler
+   * is compressible, so the log soon costs more than a snapshot.
+   */
   private void compactLog(int shard, BrokerClient client) {
     String subject = subjectIn(shard, "filler");
     client.publish(subject, FILLER).join();
@@ -252,7 +252,7 @@ class RollingUpgradeTest {
         .until(
             () -> {
               client.publish(subject, FILLER).join();
-              return firstLogIndex(cluster.node(leader), shard) > missed;
+              return cluster.node(leader).firstLogIndex(shard) > missed;
             });
   }
 
@@ -298,19 +298,6 @@ class RollingUpgradeTest {
     cluster.node(n).install(version);
     cluster.restart(n);
     cluster.awaitAllReplicas();
-  }
-
-  private static long firstLogIndex(BrokerProcess node, int shard) throws IOException {
-    UUID group = UUID.nameUUIDFromBytes(("raftbroker/systemtests/" + shard).getBytes(UTF_8));
-    try (Stream<Path> files =
-        Files.walk(node.place().dataDirectory().resolve("raft/" + group), 2)) {
-      return files
-          .map(file -> file.getFileName().toString())
-          .filter(name -> name.startsWith("log_"))
-          .mapToLong(name -> Long.parseLong(name.replaceAll("log_\\D*(\\d+).*", "$1")))
-          .min()
-          .orElse(0);
-    }
   }
 
   private static int count(BrokerProcess node, String line) {

@@ -7,9 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Stream;
@@ -34,7 +35,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Tag("slow")
 class InstalledSnapshotTest {
   private static final int RECEIVER = 3;
-  private static final String DIGEST = ".md5";
+
   private static final String SMALL_LOG =
       """
       raft:
@@ -62,31 +63,26 @@ class InstalledSnapshotTest {
       Awaitility.await("its replica has arrived")
           .atMost(LocalCluster.START_TIMEOUT)
           .until(() -> receiver.log().contains("replica has caught up and is a voter"));
-      assertThat(digests(receiver.place().dataDirectory())).as("it was a snapshot").isNotEmpty();
+      assertThat(receiver.log()).contains("store restored from snapshot");
+      Map<Path, String> before = snapshotDigests(receiver.place().dataDirectory());
 
       cluster.failPower(List.of(RECEIVER));
 
-      assertThat(damagedFiles(receiver.place().dataDirectory())).isEmpty();
+      assertThat(snapshotDigests(receiver.place().dataDirectory()))
+          .isNotEmpty()
+          .containsAllEntriesOf(before);
     }
   }
 
-  /** Returns the digests that Ratis stores next to each received file. */
-  private static List<Path> digests(Path data) throws IOException {
+  /** Returns the digests of the SST files in the node's snapshots, by file name. */
+  private static Map<Path, String> snapshotDigests(Path data) throws IOException {
+    Map<Path, String> digests = new HashMap<>();
     try (Stream<Path> all = Files.walk(data.resolve("raft"))) {
-      return all.filter(path -> path.toString().endsWith(DIGEST)).toList();
-    }
-  }
-
-  private static List<String> damagedFiles(Path data) throws IOException {
-    List<String> damaged = new ArrayList<>();
-    for (Path digest : digests(data)) {
-      String name = digest.toString();
-      Path file = Path.of(name.substring(0, name.length() - DIGEST.length()));
-      if (!Files.readString(digest).startsWith(md5(Files.readAllBytes(file)))) {
-        damaged.add(file + " has " + Files.size(file) + " bytes");
+      for (Path file : all.filter(path -> path.toString().endsWith(".sst")).toList()) {
+        digests.put(file.getFileName(), md5(Files.readAllBytes(file)));
       }
     }
-    return damaged;
+    return digests;
   }
 
   private static String md5(byte[] bytes) {

@@ -1,0 +1,222 @@
+package org.raftbroker.raft.transfer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.cluster.ListSnapshotRequest;
+import org.raftbroker.proto.cluster.ReadSnapshotRequest;
+import org.raftbroker.proto.cluster.SnapshotChunk;
+import org.raftbroker.proto.cluster.SnapshotListing;
+
+/** Runs each download on the calling thread. A file's content is its name, four bytes per chunk. */
+final class SnapshotDownloadTest {
+  @TempDir Path directory;
+
+  private final Map<String, List<String>> filesByMember =
+      new HashMap<>(
+          Map.of("n1", List.of("0001.sst", "0002.sst", "0003.sst"), "n2", List.of("0001.sst")));
+  private final List<String> reads = new ArrayList<>();
+  private long index = 10;
+  private long roomBytes = 1_000;
+  private long nanos;
+  private long nanosPerListing;
+
+  /** Runs before each chunk is sent, with the number of chunks so far. May corrupt the chunk. */
+  private Fault fault = (sent, chunk) -> chunk;
+
+  private SnapshotDownload download;
+
+  private interface Fault {
+    SnapshotChunk apply(int sent, SnapshotChunk chunk) throws IOException;
+  }
+
+  @BeforeEach
+  void start() throws IOException {
+    // A rate of one byte per second, without the waiting.
+    AtomicLong throttleNanos = new AtomicLong();
+    var context =
+        new SnapshotDownload.Context(
+            new Members(),
+            new CatchUpThrottle(1, () -> throttleNanos.addAndGet(TimeUnit.HOURS.toNanos(1))),
+            new SnapshotReservations(() -> roomBytes, () -> nanos),
+            () -> nanos,
+            Runnable::run);
+    download = new SnapshotDownload(0, directory.resolve("tmp/download"), context);
+  }
+
+  @Test
+  void brokenConnectionCostsNothing() throws IOException {
+    AtomicBoolean breaks = new AtomicBoolean(true);
+    fault =
+        (sent, chunk) -> {
+          if (sent == 3 && breaks.getAndSet(false)) {
+            throw new IOException("connection reset");
+          }
+          return chunk;
+        };
+
+    download.request("n1", 10);
+
+    assertThat(reads).hasSize(6).doesNotHaveDuplicates();
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  @Test
+  void chunkThatChangedInTransitIsReadAgain() throws IOException {
+    fault =
+        (sent, chunk) ->
+            sent == 1 ? chunk.toBuilder().setData(ByteString.copyFromUtf8("evil")).build() : chunk;
+
+    download.request("n1", 10);
+
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  @Test
+  void restartAndElectionCostOnlyTheIncompleteFile() throws IOException {
+    interruptAfter(3);
+    download.close();
+    start();
+
+    download.request("n2", 10);
+
+    assertThat(reads)
+        .containsExactly("n1 0002.sst 0", "n1 0002.sst 4", "n1 0003.sst 0", "n1 0003.sst 4");
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  @Test
+  void laterSnapshotCostsOnlyItsNewFiles() throws IOException {
+    download.request("n1", 10);
+    reads.clear();
+    index = 20;
+    filesByMember.put("n1", List.of("0001.sst", "0004.sst"));
+
+    download.request("n1", 15);
+
+    assertThat(reads).containsExactly("n1 0004.sst 0", "n1 0004.sst 4");
+    assertThat(download.progress().getReceivedBytes()).isEqualTo(16);
+    assertInstalls("0001.sst", "0004.sst");
+  }
+
+  @Test
+  void waitsForALostSourceAsLongAsStartingOverWouldTake() throws IOException {
+    interruptAfter(3);
+    filesByMember.remove("n1");
+
+    download.request("n2", 10);
+
+    assertThat(Duration.ofNanos(nanos)).isBetween(Duration.ofSeconds(12), Duration.ofSeconds(20));
+    assertThat(reads).containsExactly("n2 0001.sst 0", "n2 0001.sst 4");
+    assertInstalls("0001.sst");
+  }
+
+  @Test
+  void receivesNothingIfTheSnapshotDoesNotFit() {
+    roomBytes = 23;
+    fault =
+        (sent, chunk) -> {
+          throw new AssertionError("a chunk was read");
+        };
+    nanosPerListing = TimeUnit.SECONDS.toNanos(30);
+
+    download.request("n1", 10);
+
+    assertThat(download.progress().getComplete()).isFalse();
+  }
+
+  @Test
+  void incompleteSnapshotIsNotInstalledAndCanBeDiscarded() throws IOException {
+    interruptAfter(3);
+
+    assertThatIOException().isThrownBy(() -> download.linkInto(directory.resolve("sm"), index));
+    download.discard();
+
+    assertThat(directory.resolve("tmp/download")).doesNotExist();
+    assertThat(download.progress().getReceivedBytes()).isZero();
+  }
+
+  @Test
+  void rejectsAFileNameWithAPath() {
+    filesByMember.put("n1", List.of("../0001.sst"));
+    nanosPerListing = TimeUnit.SECONDS.toNanos(30);
+
+    download.request("n1", 10);
+
+    assertThat(reads).isEmpty();
+  }
+
+  private void interruptAfter(int chunks) {
+    fault =
+        (sent, chunk) -> {
+          if (sent == chunks - 1) {
+            download.pause();
+          }
+          return chunk;
+        };
+    download.request("n1", 10);
+    fault = (sent, chunk) -> chunk;
+    reads.clear();
+  }
+
+  private void assertInstalls(String... names) throws IOException {
+    assertThat(download.progress().getComplete()).isTrue();
+    Path target = directory.resolve("sm");
+    download.linkInto(target, index);
+    assertThat(target.toFile().list()).containsExactlyInAnyOrder(names);
+    Stream.of(names).forEach(name -> assertThat(target.resolve(name)).hasContent(name));
+  }
+
+  private final class Members implements SnapshotDownload.Sources {
+    @Override
+    public SnapshotListing list(String memberId, ListSnapshotRequest request) throws IOException {
+      List<String> names = files(memberId);
+      nanos += nanosPerListing;
+      var listing = SnapshotListing.newBuilder().setIndex(index);
+      for (String name : names) {
+        listing
+            .addFilesBuilder()
+            .setName(name)
+            .setTag("%032x".formatted((memberId + name).hashCode()))
+            .setBytes(name.length());
+      }
+      return listing.build();
+    }
+
+    @Override
+    public SnapshotChunk read(String memberId, ReadSnapshotRequest request) throws IOException {
+      String name = request.getFile().getName();
+      assertThat(files(memberId)).contains(name);
+      int offset = (int) request.getOffset();
+      ByteString data =
+          ByteString.copyFromUtf8(name.substring(offset, Math.min(offset + 4, name.length())));
+      SnapshotChunk chunk = fault.apply(reads.size(), SnapshotDownload.chunk(data));
+      reads.add(memberId + " " + name + " " + offset);
+      return chunk;
+    }
+
+    private List<String> files(String memberId) throws IOException {
+      List<String> names = filesByMember.get(memberId);
+      if (names == null) {
+        nanos += TimeUnit.SECONDS.toNanos(5);
+        throw new IOException("connect timed out");
+      }
+      return names;
+    }
+  }
+}
