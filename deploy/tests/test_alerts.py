@@ -95,6 +95,7 @@ FAULTS = [
 # These events need a follow-up even after they have ended.
 EVENTS = [
     ("Int32IdsRunningOut", {"0:broker_int32_limit_warnings_total": Rate(1)}),
+    ("LogLinesDropped", {'0:broker_log_dropped_lines_total kind="audit"': Rate(1)}),
     ("InternalErrors", {'0:broker_errors_total code="INTERNAL",method="Fetch"': Rate(1)}),
     ("GroupLosesMessages", {'0:broker_group_removed_messages_total group="g",shard="0"': Rate(7)}),
 ]

@@ -173,6 +173,15 @@ groups:
           summary: Background task {{ $labels.task }} is failing or stuck on {{ $labels.instance }}
           description: Run brokerctl cluster to see the shard and the last error.
           runbook: docs/operations/runbooks/nodes.md#background-task-failing
+      - alert: RaftBrokerLogLinesDropped
+        expr: increase(broker_log_dropped_lines_total[1h]) > 0
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Node {{ $labels.instance }} has dropped {{ $labels.kind }} log lines
+          description: Its standard error was not being read, or could not be written. The lines are lost.
+          runbook: docs/operations/runbooks/nodes.md#log-lines-dropped
       - alert: RaftBrokerClusterIdsDiffer
         expr: broker_foreign_nodes > 0
         for: 1m

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  Logs one line per event to standard error.
+  Logs one line per event to standard error, without blocking.
     BROKER_LOG_LEVEL   TRACE, DEBUG, INFO (default), WARN, ERROR or OFF, for the broker's own loggers
     BROKER_LOG_FORMAT  text (default) or json
   For anything else: -Dlogback.configurationFile=FILE.
@@ -20,7 +20,7 @@
   </condition>
   <if>
     <then>
-      <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
+      <appender name="stderr" class="org.raftbroker.server.logging.StandardErrorAppender">
         <target>System.err</target>
         <encoder class="org.raftbroker.server.logging.JsonLogEncoder">
           <withSequenceNumber>false</withSequenceNumber>
@@ -34,7 +34,7 @@
       </appender>
     </then>
     <else>
-      <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
+      <appender name="stderr" class="org.raftbroker.server.logging.StandardErrorAppender">
         <target>System.err</target>
         <encoder>
           <pattern>%d{"yyyy-MM-dd'T'HH:mm:ss.SSS'Z'", UTC} %-5level [%thread] %logger %msg%keyValues%n%ex</pattern>
@@ -46,6 +46,8 @@
   <logger name="org.raftbroker" level="${BROKER_LOG_LEVEL:-INFO}"/>
   <!-- Logs administrative calls, regardless of the level of the other broker loggers. -->
   <logger name="audit" level="INFO"/>
+  <!-- Reports dropped lines, also regardless of that level. -->
+  <logger name="org.raftbroker.server.logging" level="WARN"/>
   <!-- Warns about every entry that the old leader still sends during a leadership transfer, hundreds per second. -->
   <logger name="org.apache.ratis.server.RaftServer$Division" level="ERROR"/>
 

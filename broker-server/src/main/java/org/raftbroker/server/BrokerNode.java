@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
@@ -48,6 +49,7 @@ import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
 import org.raftbroker.server.http.HttpSecurity;
 import org.raftbroker.server.http.Pages;
+import org.raftbroker.server.logging.LogQueue;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.metrics.BrokerMetrics;
 import org.raftbroker.server.peer.PeerBroadcast;
@@ -128,8 +130,10 @@ public final class BrokerNode {
    *
    * @throws IOException if the data directory cannot be used; the message says why
    */
-  public BrokerNode(NodeConfig config, String version) throws IOException {
+  public BrokerNode(NodeConfig config, String version, Supplier<LogQueue.Count> droppedLogLines)
+      throws IOException {
     this.config = config;
+    metrics.watchLog(droppedLogLines);
 
     Member self = config.self();
     ClusterConfig cluster = config.cluster();

@@ -18,6 +18,7 @@ import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.config.ShutdownConfig;
+import org.raftbroker.server.logging.StandardError;
 import org.raftbroker.server.restore.ClusterRecovery;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.storage.ArchiveException;
@@ -118,6 +119,12 @@ public final class Main implements Callable<Integer> {
   private volatile Duration stopTimeout = ShutdownConfig.DEFAULT.timeout();
   private volatile int codeAfterStop;
 
+  private final StandardError standardError;
+
+  private Main(StandardError standardError) {
+    this.standardError = standardError;
+  }
+
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
       // Without this property, the JDK may start a thread per asynchronous stage, and Ratis uses
@@ -129,14 +136,15 @@ public final class Main implements Callable<Integer> {
     // point go to standard error unformatted.
     SLF4JBridgeHandler.removeHandlersForRootLogger();
     SLF4JBridgeHandler.install();
-    int code = commandLine().execute(args);
+    int code = commandLine(StandardError.install()).execute(args);
     if (code != 0) {
       System.exit(code);
     }
   }
 
-  static CommandLine commandLine() {
-    return new CommandLine(new Main()).setParameterExceptionHandler((e, args) -> rejected(e));
+  static CommandLine commandLine(StandardError standardError) {
+    return new CommandLine(new Main(standardError))
+        .setParameterExceptionHandler((e, args) -> rejected(e));
   }
 
   /** Reports unknown options first, because they are often misspellings of required options. */
@@ -247,7 +255,7 @@ public final class Main implements Callable<Integer> {
 
   private BrokerNode start(NodeConfig config) {
     try {
-      BrokerNode node = new BrokerNode(config, Version.text());
+      BrokerNode node = new BrokerNode(config, Version.text(), standardError::dropped);
       node.start();
       return node;
     } catch (IOException | RuntimeException | Error e) {
@@ -259,7 +267,7 @@ public final class Main implements Callable<Integer> {
             "To run a second node, use a different --port, --http-port and --data-dir.");
       }
       // Halt the JVM, because threads of already started components would keep the process alive.
-      Runtime.getRuntime().halt(cleanUp(EXIT_FAILED));
+      halt(cleanUp(EXIT_FAILED));
       throw new AssertionError("the process has exited", e);
     }
   }
@@ -287,7 +295,7 @@ public final class Main implements Callable<Integer> {
           try {
             TimeUnit.SECONDS.sleep(stopTimeout.toSeconds() + STOP_GRACE_SECONDS);
             log.atError().log("shutdown timed out; killing the process");
-            Runtime.getRuntime().halt(EXIT_FAILED);
+            halt(EXIT_FAILED);
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
           }
@@ -307,7 +315,12 @@ public final class Main implements Callable<Integer> {
     }
     // Halt with an explicit exit code. Otherwise the JVM would exit with 128 plus the signal
     // number, even after a clean shutdown.
-    Runtime.getRuntime().halt(cleanUp(code));
+    halt(cleanUp(code));
+  }
+
+  private void halt(int code) {
+    standardError.drain();
+    Runtime.getRuntime().halt(code);
   }
 
   /** The version that the build wrote into the jar. */

@@ -7,13 +7,16 @@ import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.server.logging.StandardError;
 
 /** Tests the error messages for invalid options. */
 final class MainTest {
   private final StringWriter err = new StringWriter();
 
   private int run(String... args) {
-    return Main.commandLine().setErr(new PrintWriter(err, true)).execute(args);
+    return Main.commandLine(new StandardError(System.err))
+        .setErr(new PrintWriter(err, true))
+        .execute(args);
   }
 
   @Test

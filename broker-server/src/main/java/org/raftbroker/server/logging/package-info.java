@@ -1,4 +1,4 @@
-/** Log formatting classes, referenced by {@code logback.xml}. Depends only on logback. */
+/** Formats the log, and writes it without blocking. {@code logback.xml} refers to these classes. */
 @NullMarked
 package org.raftbroker.server.logging;
 

@@ -41,6 +41,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.ArchiveStatus;
 import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.logging.LogQueue;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.BackgroundTasks;
@@ -324,6 +325,19 @@ public final class BrokerMetrics
     FunctionCounter.builder("broker.connections.refused", this, metrics -> rejected.getAsLong())
         .description("Connections closed because a connection limit was reached")
         .tag("port", port)
+        .register(registry);
+  }
+
+  /** Registers counters for the audit lines and other log lines that were dropped. Call once. */
+  public void watchLog(Supplier<LogQueue.Count> dropped) {
+    countDroppedLines("audit", () -> dropped.get().audit());
+    countDroppedLines("other", () -> dropped.get().other());
+  }
+
+  private void countDroppedLines(String kind, LongSupplier lines) {
+    FunctionCounter.builder("broker.log.dropped.lines", this, metrics -> lines.getAsLong())
+        .description("Log lines dropped because standard error did not accept them")
+        .tag("kind", kind)
         .register(registry);
   }
 

@@ -7,8 +7,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the real {@code logback.xml} in a real process. Checks what an operator sees on standard
@@ -54,17 +58,54 @@ class LogFormatTest {
     assertThat(lines).noneMatch(line -> line.contains("chatter"));
   }
 
+  /** Regression test: a log that was not read blocked the event loops, and so the cluster. */
+  @Test
+  void logThatIsNotReadBlocksNeitherWritersNorTheExit() throws Exception {
+    Process process = start(LogFlood.class, Map.of());
+    try {
+      assertThat(process.waitFor(30, TimeUnit.SECONDS)).isTrue();
+      assertThat(process.exitValue()).isZero();
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"text, ' ERROR .* auditLines=(\\d+)'", "json, '\"auditLines\":\"(\\d+)\"'"})
+  void reportsDroppedAuditLinesOnceTheLogIsRead(String format, Pattern report) throws Exception {
+    Process process =
+        start(LogFlood.class, Map.of("BROKER_LOG_FORMAT", format, "BROKER_LOG_LEVEL", "OFF"));
+    assertThat(process.inputReader(StandardCharsets.UTF_8).readLine()).isEqualTo("done");
+
+    List<String> lines = readToExit(process);
+
+    long written = lines.stream().filter(line -> line.contains("INFO")).count();
+    long dropped =
+        lines.stream()
+            .flatMap(line -> report.matcher(line).results())
+            .mapToLong(match -> Long.parseLong(match.group(1)))
+            .sum();
+    assertThat(dropped).isPositive().isEqualTo(LogFlood.AUDIT_LINES - written);
+  }
+
   private static List<String> standardError(Map<String, String> environment)
       throws IOException, InterruptedException {
+    return readToExit(start(LogSample.class, environment));
+  }
+
+  private static Process start(Class<?> main, Map<String, String> environment) throws IOException {
     ProcessBuilder builder =
         new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-cp",
             System.getProperty("java.class.path"),
-            LogSample.class.getName());
+            main.getName());
     builder.environment().keySet().removeIf(name -> name.startsWith("BROKER_"));
     builder.environment().putAll(environment);
-    Process process = builder.redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
+    return builder.start();
+  }
+
+  private static List<String> readToExit(Process process) throws IOException, InterruptedException {
     String text = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(process.waitFor()).describedAs(text).isZero();
     return text.lines().toList();

@@ -9,6 +9,7 @@ final class LogSample {
   private LogSample() {}
 
   public static void main(String[] args) {
+    StandardError.install();
     SLF4JBridgeHandler.removeHandlersForRootLogger();
     SLF4JBridgeHandler.install();
     Logger log = LoggerFactory.getLogger("org.raftbroker.server.Sample");

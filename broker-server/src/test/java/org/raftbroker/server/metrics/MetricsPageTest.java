@@ -26,6 +26,7 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.server.logging.LogQueue;
 import org.raftbroker.server.membership.StaticMembership;
 
 /** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */
@@ -63,6 +64,7 @@ class MetricsPageTest {
       metrics.watch(Path.of("."), 1 << 20);
       metrics.watchForeignNodes(() -> 0);
       metrics.watchHealth(() -> new NodeHealth(List.of()));
+      metrics.watchLog(() -> new LogQueue.Count(0, 0));
       metrics.watchClock(() -> 0);
       metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);
