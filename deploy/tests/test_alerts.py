@@ -66,6 +66,7 @@ FAULTS = [
     ("CertificateExpiring", {"0:envoy_server_days_until_first_cert_expiring": 6}),
     ("BackupOld", {"broker_backup_timestamp_seconds": -DAY}),
     ("RetentionPaused", {"broker_retention_paused": 1}),
+    ("ErasureOverdue", {"0:broker_erasure_overdue_seconds": 60}),
     ("VersionSkew", {'0:broker_build_info version="2"': 1}),
     ("ShardWithoutLeader", {'broker_shard_leader_known shard="0"': 0}),
     ("ReplicaOutOfService", {'0:broker_shard_problem shard="0"': 1, '0:broker_shard_commit_index shard="0"': 0}),

@@ -238,6 +238,16 @@ groups:
           summary: Retention of {{ $labels.job }} is still paused after a recovery
           description: No messages are being removed, so the disks will fill up.
           runbook: docs/operations/runbooks/storage.md#retention-paused
+      # A node that was down needs some time to catch up.
+      - alert: RaftBrokerErasureOverdue
+        expr: broker_erasure_overdue_seconds > 0
+        for: 30m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Removed messages are still on the disk of {{ $labels.instance }}
+          description: Their deletion deadline ended {{ $value | humanizeDuration }} ago.
+          runbook: docs/operations/runbooks/storage.md#erasure-overdue
       # Longer than a rolling upgrade takes.
       - alert: RaftBrokerVersionSkew
         expr: count by (namespace, job) (count by (namespace, job, version) (broker_build_info)) > 1

@@ -298,6 +298,7 @@ public final class BrokerNode {
             membership,
             clock,
             ratis,
+            stores.deletionDeadline(),
             controlPlane,
             security,
             sharedStorage,
@@ -372,6 +373,9 @@ public final class BrokerNode {
         () -> sharedStorage != null && sharedStorage.isUnderReplicated());
     metrics.watchInt32Limit(int32Limit::approaches);
     metrics.watchRetention(sweepers::isPaused);
+    metrics.watchErasure(
+        stores.deletionDeadline()::inForce,
+        () -> stores.deletionDeadline().overdue(clock.millis()));
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());

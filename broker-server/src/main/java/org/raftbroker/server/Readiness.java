@@ -20,6 +20,7 @@ import org.raftbroker.server.cluster.ClusterClock;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.grpc.GrpcServer;
 import org.raftbroker.server.membership.Membership;
+import org.raftbroker.storage.rocksdb.DeletionDeadline;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
@@ -48,6 +49,7 @@ final class Readiness {
   private final Membership membership;
   private final ClusterClock clock;
   private final RatisNode ratis;
+  private final DeletionDeadline deletionDeadline;
   private final ControlPlane controlPlane;
   private final Security security;
   private final @Nullable SharedStorage sharedStorage;
@@ -67,6 +69,7 @@ final class Readiness {
       Membership membership,
       ClusterClock clock,
       RatisNode ratis,
+      DeletionDeadline deletionDeadline,
       ControlPlane controlPlane,
       Security security,
       @Nullable SharedStorage sharedStorage,
@@ -78,6 +81,7 @@ final class Readiness {
     this.membership = membership;
     this.clock = clock;
     this.ratis = ratis;
+    this.deletionDeadline = deletionDeadline;
     this.controlPlane = controlPlane;
     this.security = security;
     this.sharedStorage = sharedStorage;
@@ -163,6 +167,7 @@ final class Readiness {
         clock.isReady() ? Condition.Type.CLOCK_SKEW : Condition.Type.CLOCK_UNUSABLE,
         clock.problem());
     add(all, Condition.Type.STALLED_CLIENT, grpc.responses().problem());
+    add(all, Condition.Type.ERASURE_OVERDUE, deletionDeadline.problem(clock.millis()));
     add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());
     if (sharedStorage != null) {
       sharedStorage.historyCondition().ifPresent(all::add);

@@ -43,6 +43,12 @@ public interface ShardReader extends MessageReader, GroupReader, TierReader, Jou
     }
   }
 
+  /**
+   * Returns the last log entry whose removals are half as old as the shortest deletion deadline
+   * that a node with these settings can have, or -1 if there is none. Does not access the disk.
+   */
+  long agedIndex();
+
   /** Does not access the disk. */
   default ShardPhase phase() {
     return ShardPhase.of(archive(), level());

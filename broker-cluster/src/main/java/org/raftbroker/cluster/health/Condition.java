@@ -20,6 +20,7 @@ public record Condition(Type type, String message) {
     CLOCK_SKEW(false),
     PUBLISHES_REJECTED(false),
     ARCHIVE_DEGRADED(false),
+    ERASURE_OVERDUE(false),
     STALLED_CLIENT(false),
     UPGRADE(false),
     FOREIGN_NODE(false),

@@ -6,12 +6,13 @@ import java.util.concurrent.TimeoutException;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.storage.ShardReader;
 
 /**
- * Closes the open log segment of all replicas when removed messages are due to leave the disk. The
- * log contains their bodies, only closed segments can be purged, and an idle shard would never fill
- * its segment. Ratis cannot close a segment on request, so the leader fills it with a no-op entry.
- * One thread calls {@link #rollIfDue}, which blocks.
+ * Closes the open log segment of all replicas before removed messages are due to leave the disk.
+ * The log contains their bodies, only closed segments can be purged, and an idle shard would never
+ * fill its segment. Ratis cannot close a segment on request, so the leader fills it with a no-op
+ * entry. One thread calls {@link #rollIfDue}, which blocks.
  */
 public final class LogRollTask {
   private static final long ENTRY_SECONDS = 5;
@@ -25,17 +26,23 @@ public final class LogRollTask {
     this.shard = shard;
   }
 
-  /** If this node leads the shard, closes the segment that contains the erased entry. */
+  /**
+   * If this node leads the shard, closes the segment that contains the erased entry. It does so
+   * early, at the {@linkplain ShardReader#agedIndex aged entry}, because a follower with less data
+   * has a shorter deadline, and because the purge also takes all later entries of the segment.
+   */
   public void rollIfDue(long erasedIndex, long appliedIndex)
       throws InterruptedException, ExecutionException, TimeoutException {
+    long dueIndex = shard.reader().ifServed(ShardReader::agedIndex).orElse(erasedIndex);
     if (!shard.status().leads()) {
       inheritedIndex = appliedIndex;
-    } else if (erasedIndex > rolledIndex) {
-      if (erasedIndex > inheritedIndex) {
+    } else if (dueIndex > rolledIndex) {
+      boolean isClosed = dueIndex <= inheritedIndex;
+      if (!isClosed) {
         append(RaftConfig.DEFAULT.segmentBytes());
       }
       append(0); // a purge needs a snapshot of an entry in the next segment
-      rolledIndex = erasedIndex;
+      rolledIndex = isClosed ? inheritedIndex : appliedIndex;
     }
   }
 

@@ -12,7 +12,8 @@ public final class StoreRows {
   private static final HexFormat HEX = HexFormat.of();
 
   /** The kinds of rows that differ between replicas. */
-  private static final Set<Byte> LOCAL = Set.of(Rows.COLLECTOR, Rows.DEAD_FRAME, Rows.DEFERRED);
+  private static final Set<Byte> LOCAL =
+      Set.of(Rows.COLLECTOR, Rows.DEAD_FRAME, Rows.DEFERRED, Rows.PERIOD, Rows.DEAD_RANGE);
 
   private StoreRows() {}
 

@@ -272,6 +272,18 @@ public final class BrokerMetrics
         () -> isUnderReplicated.getAsBoolean() ? 1 : 0);
   }
 
+  /** Registers gauges for the deletion deadline, and for how far it is exceeded. Call once. */
+  public void watchErasure(Supplier<Duration> deadline, Supplier<Duration> overdue) {
+    gauge(
+        "broker.deletion.deadline.seconds",
+        "Time within which a removed message leaves this node's disk",
+        () -> deadline.get().toMillis() / 1e3);
+    gauge(
+        "broker.erasure.overdue.seconds",
+        "How long ago the deadline ended for the oldest removal still in a store; 0 if none",
+        () -> overdue.get().toMillis() / 1e3);
+  }
+
   /** Registers a gauge for the latest point in time that a backup can restore. Call once. */
   public void watchBackup(LongSupplier untilMillis) {
     gauge(

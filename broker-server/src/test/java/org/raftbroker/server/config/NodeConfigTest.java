@@ -46,6 +46,15 @@ class NodeConfigTest {
   @TempDir Path directory;
 
   @Test
+  void deletionDeadlineIsAutomaticUnlessItIsADuration() throws IOException {
+    String variable = "BROKER_STORE_DELETIONDEADLINE";
+
+    assertThat(load(SMALLEST, Map.of()).store().deletionDeadline()).isNull();
+    assertThat(load(SMALLEST, Map.of(variable, "auto")).store().deletionDeadline()).isNull();
+    assertThat(load(SMALLEST, Map.of(variable, "1d")).store().deletionDeadline()).hasDays(1);
+  }
+
+  @Test
   void omittedSectionsUseDefaults() throws IOException {
     NodeConfig config = load(SMALLEST, Map.of());
 

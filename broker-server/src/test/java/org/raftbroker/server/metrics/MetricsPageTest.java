@@ -6,6 +6,7 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.SortedSet;
@@ -65,6 +66,7 @@ class MetricsPageTest {
       metrics.watchForeignNodes(() -> 0);
       metrics.watchHealth(() -> new NodeHealth(List.of()));
       metrics.watchLog(() -> new LogQueue.Count(0, 0));
+      metrics.watchErasure(() -> Duration.ZERO, () -> Duration.ZERO);
       metrics.watchClock(() -> 0);
       metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);

@@ -26,6 +26,7 @@ import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.CompactRangeOptions;
+import org.rocksdb.CompactRangeOptions.BottommostLevelCompaction;
 import org.rocksdb.EnvOptions;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.IngestExternalFileOptions;
@@ -81,6 +82,10 @@ final class Database implements AutoCloseable {
   private final ReadOptions fromMemory = new ReadOptions().setReadTier(ReadTier.BLOCK_CACHE_TIER);
   private final CompactRangeOptions compactOptions =
       new CompactRangeOptions().setExclusiveManualCompaction(false);
+  private final CompactRangeOptions forcedOptions =
+      new CompactRangeOptions()
+          .setExclusiveManualCompaction(false)
+          .setBottommostLevelCompaction(BottommostLevelCompaction.kForceOptimized);
   private final ReentrantReadWriteLock open = new ReentrantReadWriteLock();
   private boolean closed;
 
@@ -404,18 +409,41 @@ final class Database implements AutoCloseable {
    * @return the size of the new files, which may extend beyond the range
    */
   long compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
+    return compact(family, from, end, compactOptions);
+  }
+
+  private long compact(
+      ColumnFamilyHandle family, byte[] from, byte[] end, CompactRangeOptions options) {
     Set<String> before = files(family).map(SstFileMetaData::fileName).collect(Collectors.toSet());
     whileOpen(
         "compact",
         familyLock.readLock(),
         () -> {
-          db.compactRange(family, from, end, compactOptions);
+          db.compactRange(family, from, end, options);
           return true;
         });
     return files(family)
         .filter(file -> !before.contains(file.fileName()))
         .mapToLong(SstFileMetaData::size)
         .sum();
+  }
+
+  /**
+   * Like {@link #compact}, but leaves no row of the range that was deleted before the last flush.
+   * RocksDB moves two files to the last level without merging them if one ends with the tombstone
+   * of the row with which the other begins.
+   */
+  long erase(ColumnFamilyHandle family, byte[] from, byte[] end) {
+    long bytes = compact(family, from, end);
+    var levels = whileOpen("list", () -> db.getColumnFamilyMetaData(family)).levels();
+    boolean hasTombstones =
+        levels.get(levels.size() - 1).files().stream()
+            .anyMatch(
+                file ->
+                    file.numDeletions() > 0
+                        && Arrays.compareUnsigned(file.smallestKey(), end) < 0
+                        && Arrays.compareUnsigned(file.largestKey(), from) >= 0);
+    return bytes + (hasTombstones ? compact(family, from, end, forcedOptions) : 0);
   }
 
   /** Writes a tombstone for each frame to delete, in ascending key order. */
@@ -566,6 +594,7 @@ final class Database implements AutoCloseable {
   public synchronized void close() {
     if (!closed) {
       compactOptions.setCanceled(true); // a compaction holds the lock, perhaps for minutes
+      forcedOptions.setCanceled(true);
     }
     open.writeLock().lock();
     try {
@@ -575,6 +604,7 @@ final class Database implements AutoCloseable {
         fromMemory.close();
         noWal.close();
         compactOptions.close();
+        forcedOptions.close();
         families.forEach(ColumnFamilyHandle::close);
         db.close();
       }

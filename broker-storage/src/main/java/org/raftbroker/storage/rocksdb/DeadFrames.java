@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
@@ -14,20 +13,20 @@ import org.rocksdb.WriteBatch;
 
 /**
  * Lists the frames in the {@link MessageLog} whose message rows have been deleted, and counts their
- * bytes per range of positions.
+ * bytes and their age per range of positions.
  *
  * <p>The list is exact, because a frame is listed in the batch that deletes its message row. It is
  * the only basis for deleting a frame. The counts are in memory, are rebuilt from the list, and
  * only schedule work. Thread-safe, except that only the thread that compacts may divide or delete.
  */
 final class DeadFrames {
-  /** The log index of a frame that the thread that compacts has listed. */
+  /** The log index of a frame whose removal is unknown. It counts as older than all others. */
   static final long NO_ENTRY = -1;
 
   private final Database db;
 
   // Guarded by "this". Each range begins where the previous range ends.
-  private NavigableMap<Long, Long> bytesByEnd = new TreeMap<>();
+  private NavigableMap<Long, Garbage> garbageByEnd = new TreeMap<>();
   private long addedBytes;
 
   /** A frame of the given size, and the message to which it belonged. */
@@ -38,6 +37,15 @@ final class DeadFrames {
       byte[] key = pointerRow.key();
       return new Frame(
           pointer.position(), Rows.number(key, 0), Rows.number(key, 1), pointer.bytes());
+    }
+  }
+
+  /** The size of some dead frames, and the first log entry that has removed one of them. */
+  record Garbage(long bytes, long oldestIndex) {
+    static final Garbage NONE = new Garbage(0, Long.MAX_VALUE);
+
+    Garbage plus(Garbage more) {
+      return new Garbage(bytes + more.bytes, Math.min(oldestIndex, more.oldestIndex));
     }
   }
 
@@ -54,17 +62,17 @@ final class DeadFrames {
     }
   }
 
-  synchronized void count(List<Frame> frames) {
+  synchronized void count(List<Frame> frames, long logIndex) {
     for (Frame frame : frames) {
-      add(frame.position, frame.bytes);
+      add(frame.position, new Garbage(frame.bytes, logIndex));
       addedBytes += frame.bytes;
     }
   }
 
-  private synchronized void add(long position, long bytes) {
-    Long end = bytesByEnd.higherKey(position);
+  private synchronized void add(long position, Garbage garbage) {
+    Long end = garbageByEnd.higherKey(position);
     if (end != null) { // otherwise, the frame is counted when it has a range
-      bytesByEnd.merge(end, bytes, Long::sum);
+      garbageByEnd.merge(end, garbage, Garbage::plus);
     }
   }
 
@@ -74,47 +82,42 @@ final class DeadFrames {
   }
 
   /** Returns the count of the range with the given end. */
-  synchronized long bytes(long end) {
-    return bytesByEnd.getOrDefault(end, 0L);
+  synchronized Garbage garbage(long end) {
+    return garbageByEnd.getOrDefault(end, Garbage.NONE);
   }
 
   /** Divides the log into ranges with the given exclusive ends, and counts those that are new. */
   void divide(SortedSet<Long> ends) {
-    NavigableMap<Long, Long> next = new TreeMap<>();
+    NavigableMap<Long, Garbage> next = new TreeMap<>();
     List<Runnable> recounts = new ArrayList<>();
     synchronized (this) {
       for (long end : ends) {
         Long from = next.lowerKey(end);
         boolean isKnown =
-            bytesByEnd.containsKey(end) && Objects.equals(from, bytesByEnd.lowerKey(end));
-        next.put(end, isKnown ? bytes(end) : 0);
+            garbageByEnd.containsKey(end) && Objects.equals(from, garbageByEnd.lowerKey(end));
+        next.put(end, isKnown ? garbage(end) : Garbage.NONE);
         if (!isKnown) {
           recounts.add(() -> recount(from == null ? 0 : from, end));
         }
       }
-      bytesByEnd = next;
+      garbageByEnd = next;
     }
     // A frame that is listed meanwhile may be counted twice, but is never missed.
     recounts.forEach(Runnable::run);
   }
 
   private void recount(long from, long end) {
-    long[] bytes = {0};
+    Garbage[] sum = {Garbage.NONE};
     db.scan(
         db.rows,
         key(from),
         key(end),
         row -> {
-          bytes[0] += ByteBuffer.wrap(row.value()).getInt();
+          ByteBuffer in = ByteBuffer.wrap(row.value());
+          sum[0] = sum[0].plus(new Garbage(in.getInt(), in.getLong()));
           return true;
         });
-    add(from, bytes[0]);
-  }
-
-  /** Returns the first listed position in a range. */
-  OptionalLong first(long from, long end) {
-    Row row = from < end ? db.first(db.rows, key(from), key(end)) : null;
-    return row == null ? OptionalLong.empty() : OptionalLong.of(Rows.number(row.key(), 0));
+    add(from, sum[0]);
   }
 
   /**
@@ -144,7 +147,7 @@ final class DeadFrames {
                       }));
       db.update(unlisting);
       synchronized (this) {
-        bytesByEnd.subMap(from, false, end, true).clear(); // the next division recounts them
+        garbageByEnd.subMap(from, false, end, true).clear(); // the next division recounts them
       }
       return bytes;
     }

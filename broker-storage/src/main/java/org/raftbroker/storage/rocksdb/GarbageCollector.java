@@ -1,21 +1,24 @@
 package org.raftbroker.storage.rocksdb;
 
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
 import org.raftbroker.storage.Changes;
-import org.raftbroker.storage.rocksdb.LogCleaner.Segment;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Period;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Step;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Target;
 import org.raftbroker.storage.rocksdb.MessageRemover.Removal;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * Takes removed data off the disk: soon if that frees enough space for its cost, and otherwise in
- * an erasure, which the {@link ErasureSchedule} starts in time for the deletion deadline.
+ * Takes removed data off the disk: soon if that frees enough space for its cost, and otherwise when
+ * the {@link ErasureSchedule} finds a file's oldest garbage due for the deletion deadline.
  *
  * <p>Its rows differ between replicas, and earlier releases ignore them. The apply thread calls
  * {@link #write}, and one other thread calls {@link #collect}.
@@ -27,8 +30,14 @@ final class GarbageCollector {
   /** While removals continue, the logs of all stores may hold this much profitable garbage. */
   private static final long TOLERATED_BYTES = 64L << 20;
 
-  /** The size of an erasure's bursts. Each burst is followed by a snapshot. */
-  private static final long ERASURE_STEP_BYTES = 32L << 20;
+  /** Files are erased in bursts of this size, because each burst is followed by a snapshot. */
+  private static final long BURST_BYTES = 32L << 20;
+
+  /** A plan lists all files, so it is reused for this time. */
+  private static final long MAX_PLAN_MILLIS = 60_000;
+
+  /** Keeps the lifetime of a plan well within the schedule's margin. */
+  private static final int MIN_PLANS_PER_DEADLINE = 64;
 
   /** Limits the time for deferred rows in one call, because a node's stores share the thread. */
   private static final int DEFERRED_BATCHES_PER_CALL = 16;
@@ -37,71 +46,137 @@ final class GarbageCollector {
 
   private final Database db;
   private final LongSupplier appliedIndex;
+  private final DeletionDeadline deadline;
   private final DeadFrames dead;
+  private final DeadRanges deadMessages;
+  private final DeadRanges deadLetters;
   private final MessageRemover remover;
   private final LegacyGarbageScan legacyScan;
   private final GarbageTracker rows;
   private final ErasureSchedule schedule;
 
+  // The next entry deletes their rows, in the batch that stores the erased index that covers them.
+  private final Queue<Period> forgotten = new ConcurrentLinkedQueue<>();
+
   // Confined to the thread that compacts.
   private final LogCleaner cleaner;
   private long seenDeadBytes;
-  // The work that the running erasure has left: a range of log positions, and then key ranges.
-  private long erasureFrom;
-  private long erasureEnd;
-  private final Deque<CompactionRange> erasureRanges = new ArrayDeque<>();
+  private Deque<Step> plan = new ArrayDeque<>();
+  private boolean isPlanned;
+  private long plannedMillis;
+  private long flushedErasedIndex;
 
   /**
    * The persistent state, which each entry writes.
    *
    * @param logIndex that entry; if the store has later entries, release 1.3 has applied them
+   * @param isLegacy whether a release before 1.5 has applied the last entry. Those releases record
+   *     neither periods nor {@link DeadRanges}, and release 1.4 omits the last field of the row
    */
-  private record State(long logIndex, ErasureSchedule.State erasure, long scanFrom, long scanEnd) {
+  private record State(
+      long logIndex, ErasureSchedule.State erasure, long scanFrom, long scanEnd, boolean isLegacy) {
     static State load(Database db, Rows.Position applied) {
       byte[] row = db.get(Rows.numbers(Rows.COLLECTOR));
-      State state = row == null ? new State(-1, ErasureSchedule.State.NEW, 0, 0) : of(row);
+      State state = row == null ? new State(-1, ErasureSchedule.State.NEW, 0, 0, true) : of(row);
       boolean isComplete =
           state.logIndex == applied.logIndex() || db.get(Rows.numbers(Rows.GARBAGE)) == null;
       return isComplete
           ? state
           : new State(
               applied.logIndex(),
-              state.erasure.withRemovalAt(applied.timeMillis()),
+              new ErasureSchedule.State(
+                  Math.min(state.erasure.oldestMillis(), applied.timeMillis()),
+                  state.erasure.erasedIndex(),
+                  0),
               0,
-              db.hasFrames() ? MessageLog.endOf(applied.logIndex()) : 0);
+              db.hasFrames() ? MessageLog.endOf(applied.logIndex()) : 0,
+              true);
     }
 
     private static State of(byte[] row) {
       ByteBuffer in = ByteBuffer.wrap(row);
-      return new State(
-          in.getLong(),
-          new ErasureSchedule.State(in.getLong(), in.getLong()),
-          in.getLong(),
-          in.getLong());
+      long logIndex = in.getLong();
+      long oldestMillis = in.getLong();
+      long erasedIndex = in.getLong();
+      long scanFrom = in.getLong();
+      long scanEnd = in.getLong();
+      boolean isLegacy = !in.hasRemaining();
+      var erasure =
+          new ErasureSchedule.State(oldestMillis, erasedIndex, isLegacy ? 0 : in.getLong());
+      return new State(logIndex, erasure, scanFrom, scanEnd, isLegacy);
     }
 
     byte[] value() {
-      return ByteBuffer.allocate(5 * Long.BYTES)
+      return ByteBuffer.allocate(6 * Long.BYTES)
           .putLong(logIndex)
           .putLong(erasure.oldestMillis())
           .putLong(erasure.erasedIndex())
           .putLong(scanFrom)
           .putLong(scanEnd)
+          .putLong(erasure.horizonMillis())
           .array();
     }
   }
 
   GarbageCollector(
-      Database db, Rows.Position applied, LongSupplier appliedIndex, Duration deadline) {
+      Database db, Rows.Position applied, LongSupplier appliedIndex, DeletionDeadline deadline) {
     State state = State.load(db, applied);
     this.db = db;
     this.appliedIndex = appliedIndex;
+    this.deadline = deadline;
     this.dead = new DeadFrames(db);
-    this.remover = new MessageRemover(db, dead);
+    this.deadMessages = new DeadRanges(db, db.messages, 1);
+    this.deadLetters = new DeadRanges(db, db.rows, 0);
+    this.remover = new MessageRemover(db, dead, deadMessages);
     this.legacyScan = new LegacyGarbageScan(db, dead, state.scanFrom, state.scanEnd);
     this.rows = new GarbageTracker(db);
-    this.schedule = new ErasureSchedule(deadline, state.erasure);
     this.cleaner = new LogCleaner(db, dead, appliedIndex);
+    if (state.isLegacy) {
+      db.whileOpen("write", () -> adopt(state.erasure.oldestMillis(), applied.logIndex()));
+    }
+    this.schedule = new ErasureSchedule(deadline, state.erasure, periods());
+    this.flushedErasedIndex = state.erasure.erasedIndex();
+  }
+
+  /** Treats the removals of an earlier release as one period, which may have touched any row. */
+  private boolean adopt(long oldestMillis, long lastIndex) throws RocksDBException {
+    try (WriteBatch batch = new WriteBatch()) {
+      for (Period beforeRollback : periods()) {
+        batch.delete(key(beforeRollback));
+      }
+      if (oldestMillis != ErasureSchedule.NEVER) {
+        deadMessages.addAll();
+        addDeadLetters(0);
+        put(batch, new Period(0, lastIndex, oldestMillis));
+      }
+      db.write(batch);
+      return true;
+    }
+  }
+
+  private List<Period> periods() {
+    return db.list(
+        db.rows,
+        Rows.numbers(Rows.PERIOD),
+        Rows.after(Rows.PERIOD),
+        Integer.MAX_VALUE,
+        row -> {
+          ByteBuffer in = ByteBuffer.wrap(row.value());
+          return new Period(Rows.number(row.key(), 0), in.getLong(), in.getLong());
+        });
+  }
+
+  private static void put(WriteBatch batch, Period period) throws RocksDBException {
+    batch.put(
+        key(period),
+        ByteBuffer.allocate(2 * Long.BYTES)
+            .putLong(period.lastIndex())
+            .putLong(period.millis())
+            .array());
+  }
+
+  private static byte[] key(Period period) {
+    return Rows.numbers(Rows.PERIOD, period.firstIndex());
   }
 
   /**
@@ -113,21 +188,33 @@ final class GarbageCollector {
   Runnable write(WriteBatch batch, Changes changes, long deadLetterBytes) throws RocksDBException {
     Removal removal = remover.write(batch, changes);
     rows.write(batch, changes, deadLetterBytes, removal);
-    if (deadLetterBytes > 0 || mayDeleteBodies(changes)) {
-      schedule.onRemoval(changes.logIndex(), changes.timeMillis());
+    boolean deletesDeadLetters = deadLetterBytes > 0 || changes.groups().mayDeleteBodies();
+    if (deletesDeadLetters) {
+      addDeadLetters(changes.logIndex());
+    }
+    if (deletesDeadLetters || removesMessages(changes)) {
+      put(batch, schedule.onRemoval(changes.logIndex(), changes.timeMillis()));
+    }
+    for (Period period = forgotten.poll(); period != null; period = forgotten.poll()) {
+      batch.delete(key(period));
     }
     batch.put(
         Rows.numbers(Rows.COLLECTOR),
-        new State(changes.logIndex(), schedule.state(), legacyScan.from(), legacyScan.end())
+        new State(changes.logIndex(), schedule.state(), legacyScan.from(), legacyScan.end(), false)
             .value());
     return removal::onWritten;
   }
 
-  private static boolean mayDeleteBodies(Changes changes) {
+  private void addDeadLetters(long logIndex) throws RocksDBException {
+    for (byte tag : new byte[] {Rows.DEAD_LETTER, Rows.DEAD_CONTENT, Rows.RESENT}) {
+      deadLetters.add(Rows.numbers(tag), Rows.after(tag), logIndex);
+    }
+  }
+
+  private static boolean removesMessages(Changes changes) {
     return !changes.expiredMessages().isEmpty()
         || !changes.kept().removed().isEmpty()
-        || !RocksShardStore.moved(changes).isEmpty()
-        || changes.groups().mayDeleteBodies();
+        || !RocksShardStore.moved(changes).isEmpty();
   }
 
   /** Accounts for rows that the thread that compacts has deleted. */
@@ -140,28 +227,35 @@ final class GarbageCollector {
     return schedule.state().erasedIndex();
   }
 
+  /** Implements {@code ShardReader.agedIndex}. */
+  long agedIndex() {
+    return schedule.agedIndex();
+  }
+
   /** Implements {@link RocksShardStore#compact}, for one of {@code shares} stores on a disk. */
   boolean collect(long nowMillis, boolean urgent, long roomBytes, int shares) {
-    for (int i = 0; i < DEFERRED_BATCHES_PER_CALL && remover.hasDeferred(Long.MAX_VALUE); i++) {
-      removeDeferred();
+    schedule.advance(nowMillis, deadline.millis());
+    for (int i = 0;
+        i < DEFERRED_BATCHES_PER_CALL && remover.oldestDeferredIndex().isPresent();
+        i++) {
+      remover.removeDeferred().forEach(rows::onMessagesDeleted);
     }
-    for (int i = 0; i < (urgent ? LEGACY_STEPS_IF_URGENT : 1) && !legacyScan.isDone(); i++) {
+    boolean isScanUrgent =
+        urgent || schedule.dueMillis() < nowMillis + schedule.deadlineMillis() / 2;
+    for (int i = 0; i < (isScanUrgent ? LEGACY_STEPS_IF_URGENT : 1) && !legacyScan.isDone(); i++) {
       legacyScan.step();
     }
     long halfBytes = roomBytes / 2 + 1;
     boolean hasCompacted = rows.compact(urgent, halfBytes);
-    hasCompacted |= db.hasFrames() && cleanLog(urgent, halfBytes, shares);
-    if (erasureRanges.isEmpty() && schedule.isDue(nowMillis)) {
-      startErasure(nowMillis, shares);
+    if (db.hasFrames() && cleanLog(urgent, halfBytes, shares)) {
+      hasCompacted = true;
+      isPlanned = false; // the plan names files that no longer exist
     }
+    updatePlan(nowMillis, shares);
+    deadline.update(
+        db,
+        new DeletionDeadline.Report(db.bytes(), schedule.deadlineMillis(), schedule.dueMillis()));
     return erase(nowMillis, hasCompacted ? roomBytes / 8 + 1 : halfBytes) || hasCompacted;
-  }
-
-  /** Returns the size of the deleted rows. */
-  private long removeDeferred() {
-    Map<Long, Long> bytes = remover.removeDeferred();
-    bytes.forEach(rows::onMessagesDeleted);
-    return bytes.values().stream().mapToLong(Long::longValue).sum();
   }
 
   private boolean cleanLog(boolean urgent, long roomBytes, int shares) {
@@ -179,50 +273,56 @@ final class GarbageCollector {
     return cleaner.mergeSmallFiles(roomBytes) || cleaner.clean(MAX_COST, minBytes, roomBytes);
   }
 
-  /** Continues the running erasure, and returns whether it has taken a step. */
+  /** Lists the remaining garbage if the plan is out of date, and forgets what has been erased. */
+  private void updatePlan(long nowMillis, int shares) {
+    long erasedIndex = erasedIndex();
+    if (erasedIndex > flushedErasedIndex) {
+      // A dead frame in a write buffer has no file to plan, but would reach the disk later.
+      long index = appliedIndex.getAsLong();
+      db.flush();
+      flushedErasedIndex = Math.min(erasedIndex, index);
+      isPlanned = false;
+    }
+    if (isPlanned && Math.abs(nowMillis - plannedMillis) < planMillis()) {
+      return;
+    }
+    long unlistedIndex =
+        legacyScan.isDone()
+            ? Math.min(flushedErasedIndex + 1, remover.oldestDeferredIndex().orElse(Long.MAX_VALUE))
+            : 0;
+    List<Target> targets = new ArrayList<>(db.hasFrames() ? cleaner.targets() : List.of());
+    targets.addAll(deadMessages.targets());
+    targets.addAll(deadLetters.targets());
+    forgotten.addAll(
+        schedule.forgetBefore(
+            targets.stream().mapToLong(Target::oldestIndex).reduce(unlistedIndex, Math::min)));
+    plan = schedule.plan(targets, db.bytes(), shares);
+    plannedMillis = nowMillis;
+    isPlanned = true;
+  }
+
+  private long planMillis() {
+    return Math.min(MAX_PLAN_MILLIS, schedule.deadlineMillis() / MIN_PLANS_PER_DEADLINE);
+  }
+
+  /** Takes the steps that are due, and returns whether there were any. */
   private boolean erase(long nowMillis, long roomBytes) {
-    boolean hasStepped = false;
-    long leftBytes = roomBytes;
-    while (!erasureRanges.isEmpty() && leftBytes > 0 && schedule.permitsStep(nowMillis)) {
-      long bytes = erasureStep(Math.min(leftBytes, ERASURE_STEP_BYTES));
-      schedule.onStep(bytes);
-      leftBytes -= bytes;
-      hasStepped = true;
+    if (!hasStepBy(nowMillis)) {
+      return false;
     }
-    return hasStepped;
-  }
-
-  private void startErasure(long nowMillis, int shares) {
-    long index = appliedIndex.getAsLong();
+    isPlanned = false; // a step that fails leaves the plan incomplete
+    long flushedIndex = appliedIndex.getAsLong();
     db.flush();
-    schedule.start(nowMillis, index, db.bytes(), shares);
-    erasureFrom = 0;
-    erasureEnd = db.hasFrames() ? MessageLog.endOf(index) : 0;
-    erasureRanges.add(CompactionRange.all(db, db.messages));
-    erasureRanges.add(CompactionRange.all(db, db.rows));
+    long bytes = 0;
+    while (bytes < roomBytes && hasStepBy(nowMillis + (bytes < BURST_BYTES ? planMillis() : 0))) {
+      Target target = plan.remove().target();
+      bytes += Math.max(target.bytes(), target.eraser().applyAsLong(flushedIndex));
+    }
+    isPlanned = hasStepBy(nowMillis + planMillis()); // otherwise, find out what has been finished
+    return true;
   }
 
-  /** Returns the approximate number of bytes that the step has processed. */
-  private long erasureStep(long bytes) {
-    if (remover.hasDeferred(erasedIndex())) {
-      return removeDeferred();
-    }
-    if (!legacyScan.isDone()) {
-      legacyScan.step();
-      return LegacyGarbageScan.STEP_BYTES;
-    }
-    if (erasureFrom < erasureEnd) {
-      List<Segment> files = cleaner.cleanNext(erasureFrom, erasureEnd, bytes);
-      erasureFrom = files.isEmpty() ? erasureEnd : files.get(files.size() - 1).end();
-      return files.stream().mapToLong(Segment::bytes).sum();
-    }
-    long written = erasureRanges.element().compactNext(bytes);
-    if (erasureRanges.element().isDone()) {
-      erasureRanges.remove();
-    }
-    if (erasureRanges.isEmpty()) {
-      schedule.finish();
-    }
-    return written;
+  private boolean hasStepBy(long millis) {
+    return !plan.isEmpty() && plan.element().startMillis() <= millis;
   }
 }

@@ -11,7 +11,7 @@ import org.rocksdb.WriteBatch;
  * compacts may call {@link #step}.
  */
 final class LegacyGarbageScan {
-  static final long STEP_BYTES = 4L << 20;
+  private static final long STEP_BYTES = 4L << 20;
 
   private final Database db;
   private final DeadFrames dead;
@@ -71,7 +71,7 @@ final class LegacyGarbageScan {
             return true;
           }
         });
-    dead.count(found);
+    dead.count(found, DeadFrames.NO_ENTRY);
     from = next[0];
   }
 

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.NavigableMap;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Target;
 
 /**
  * Reclaims {@link DeadFrames} from the {@link MessageLog}, by rewriting the files with the highest
@@ -39,7 +39,7 @@ final class LogCleaner {
   private boolean isUnfinished;
 
   /** A range of positions that consists of whole files, and the size of these files. */
-  record Segment(long from, long end, long bytes) {
+  private record Segment(long from, long end, long bytes) {
     Segment plus(Segment next) {
       return new Segment(from, next.end, bytes + next.bytes);
     }
@@ -69,7 +69,7 @@ final class LogCleaner {
   boolean clean(long maxCost, long minBytes, long roomBytes) {
     List<Candidate> candidates =
         files().values().stream()
-            .map(file -> new Candidate(file, dead.bytes(file.end)))
+            .map(file -> new Candidate(file, dead.garbage(file.end).bytes()))
             .filter(candidate -> candidate.cost() <= maxCost)
             .sorted(Comparator.comparingDouble(Candidate::cost))
             .toList();
@@ -82,28 +82,16 @@ final class LogCleaner {
     return true;
   }
 
-  /**
-   * Rewrites the next files that have any dead frame in a range of positions, until their size
-   * reaches {@code bytes}. Returns these files, or nothing if no such file is left.
-   */
-  List<Segment> cleanNext(long from, long end, long bytes) {
-    List<Segment> next = new ArrayList<>();
-    NavigableMap<Long, Segment> all = listFiles();
-    long leftBytes = bytes;
-    OptionalLong position = dead.first(from, end);
-    while (position.isPresent() && leftBytes > 0 && next.size() < FILES_PER_CALL) {
-      var file = all.higherEntry(position.getAsLong());
-      if (file == null) {
-        break; // an earlier release has reclaimed the remaining frames
+  /** Returns the files that have any dead frame. A cleaning or a merge invalidates them. */
+  List<Target> targets() {
+    List<Target> targets = new ArrayList<>();
+    for (Segment file : listFiles().values()) {
+      DeadFrames.Garbage garbage = dead.garbage(file.end);
+      if (garbage.bytes() > 0) {
+        targets.add(new Target(garbage.oldestIndex(), file.bytes, index -> rewrite(file, index)));
       }
-      next.add(file.getValue());
-      leftBytes -= file.getValue().bytes;
-      position = dead.first(file.getKey(), end);
     }
-    if (!next.isEmpty()) {
-      rewrite(next, Long.MAX_VALUE);
-    }
-    return next;
+    return targets;
   }
 
   /** Merges one run of small files, and returns whether there was one. */
@@ -147,16 +135,19 @@ final class LogCleaner {
 
   /** Returns how many of the segments fitted. */
   private int rewrite(List<Segment> segments, long roomBytes) {
-    listedFiles = UNKNOWN;
     long flushedIndex = appliedIndex.getAsLong();
     db.flush();
     long leftBytes = roomBytes;
     int done = 0;
     while (done < segments.size() && leftBytes > 0) {
-      Segment next = segments.get(done++);
-      leftBytes -= dead.delete(next.from, next.end, flushedIndex);
+      leftBytes -= rewrite(segments.get(done++), flushedIndex);
     }
     return done;
+  }
+
+  private long rewrite(Segment segment, long flushedIndex) {
+    listedFiles = UNKNOWN;
+    return dead.delete(segment.from, segment.end, flushedIndex);
   }
 
   private NavigableMap<Long, Segment> files() {

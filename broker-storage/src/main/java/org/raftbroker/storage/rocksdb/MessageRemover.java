@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
@@ -15,9 +17,9 @@ import org.rocksdb.WriteBatch;
 
 /**
  * Deletes the rows of removed messages, and lists the frames that they point to as {@link
- * DeadFrames}. That takes a read per row, whereas one entry can remove a subject of any size. An
- * entry therefore defers large ranges to the thread that compacts. Their rows are already
- * invisible, because reads start at a subject's first ID.
+ * DeadFrames}, and inline frames as {@link DeadRanges}. That takes a read per row, whereas one
+ * entry can remove a subject of any size. An entry therefore defers large ranges to the thread that
+ * compacts. Their rows are already invisible, because reads start at a subject's first ID.
  */
 final class MessageRemover {
   /**
@@ -35,13 +37,15 @@ final class MessageRemover {
 
   private final Database db;
   private final DeadFrames dead;
+  private final DeadRanges inline;
 
   // Set after an entry is written, and cleared before a search.
   private volatile boolean mayHaveDeferred = true;
 
-  MessageRemover(Database db, DeadFrames dead) {
+  MessageRemover(Database db, DeadFrames dead, DeadRanges inline) {
     this.db = db;
     this.dead = dead;
+    this.inline = inline;
   }
 
   /** The deletions in one write batch. */
@@ -53,6 +57,7 @@ final class MessageRemover {
     private long deferredBytes;
     private boolean defers;
     private long logIndex; // the entry that has removed the current range
+    private long oldestIndex = Long.MAX_VALUE; // the first such entry
 
     private Removal(WriteBatch batch) {
       this.batch = batch;
@@ -69,15 +74,23 @@ final class MessageRemover {
 
     /** Must be called after the batch has been written. */
     void onWritten() {
-      dead.count(frames);
+      dead.count(frames, oldestIndex);
       if (defers) {
         mayHaveDeferred = true;
       }
     }
 
+    private void beginEntry(long index) {
+      logIndex = index;
+      oldestIndex = Math.min(oldestIndex, index);
+    }
+
     private void remove(RemovedRange run) throws RocksDBException {
       long number = run.subjectNumber();
       boolean mayHaveFrames = MessageLog.mayContain(db, run.bytes());
+      if (!mayHaveFrames && run.messages() > 0) {
+        listInline(number, run.fromId(), run.toId());
+      }
       if (mayHaveFrames && !isWithinLimits(run.messages(), run.bytes())) {
         defer(number, run.fromId(), run.toId());
         deferredBytes += run.bytes();
@@ -107,7 +120,7 @@ final class MessageRemover {
     private void scanAndDelete(long number, long fromId, long toId) throws RocksDBException {
       List<byte[]> keys = new ArrayList<>();
       long[] lastId = {toId};
-      db.scan(
+      db.visit(
           db.messages,
           Rows.messageKey(number, fromId),
           Rows.messageKey(number, toId + 1),
@@ -134,12 +147,13 @@ final class MessageRemover {
     private void expire(ExpiringMessage message) throws RocksDBException {
       long position = message.framePosition();
       boolean isUnknown = position == ExpiringMessage.UNKNOWN_POSITION;
-      delete(
-          Rows.messageKey(message.subjectNumber(), message.id()),
-          isUnknown && MessageLog.mayContain(db, message.frameBytes()));
+      boolean mustRead = isUnknown && MessageLog.mayContain(db, message.frameBytes());
+      delete(Rows.messageKey(message.subjectNumber(), message.id()), mustRead);
       if (!isUnknown && position != FramePointer.INLINE) {
         frames.add(
             new Frame(position, message.subjectNumber(), message.id(), message.frameBytes()));
+      } else if (!mustRead) {
+        listInline(message.subjectNumber(), message.id(), message.id());
       }
     }
 
@@ -156,19 +170,29 @@ final class MessageRemover {
           db.messages, Rows.messageKey(number, fromId), Rows.messageKey(number, toId + 1));
     }
 
-    private void onRead(Row row) {
+    private void onRead(Row row) throws RocksDBException {
       readMessages++;
       readBytes += row.key().length + row.value().length;
-      if (!FramePointer.isInline(row.value())) {
+      if (FramePointer.isInline(row.value())) {
+        long id = Rows.number(row.key(), 1);
+        listInline(Rows.number(row.key(), 0), id, id);
+      } else {
         frames.add(Frame.of(row));
       }
+    }
+
+    private void listInline(long number, long fromId, long toId) throws RocksDBException {
+      inline.add(Rows.messageKey(number, fromId), Rows.messageKey(number, toId + 1), logIndex);
     }
   }
 
   /** Deletes the messages that an entry removes, evicts or expires. Runs on the apply thread. */
   Removal write(WriteBatch batch, Changes changes) throws RocksDBException {
     Removal removal = new Removal(batch);
-    removal.logIndex = changes.logIndex();
+    removal.beginEntry(changes.logIndex());
+    for (BacklogRange run : RocksShardStore.moved(changes)) { // the store deletes these rows
+      removal.listInline(run.subjectNumber(), run.fromId(), run.toId());
+    }
     Map<Long, Long> firstStoredIds = new HashMap<>();
     for (RemovedRange run : changes.kept().removed()) {
       removal.remove(run);
@@ -191,17 +215,17 @@ final class MessageRemover {
     return removal;
   }
 
-  /** Returns whether an entry up to the given index has deferred rows that remain. */
-  boolean hasDeferred(long logIndex) {
+  /** Returns the first entry that has deferred rows that remain. */
+  OptionalLong oldestDeferredIndex() {
     if (!mayHaveDeferred) {
-      return false;
+      return OptionalLong.empty();
     }
     mayHaveDeferred = false;
     Row first = db.first(db.rows, Rows.numbers(Rows.DEFERRED), Rows.after(Rows.DEFERRED));
     if (first != null) {
       mayHaveDeferred = true;
     }
-    return first != null && Rows.number(first.key(), 0) <= logIndex;
+    return first == null ? OptionalLong.empty() : OptionalLong.of(Rows.number(first.key(), 0));
   }
 
   /**
@@ -221,7 +245,7 @@ final class MessageRemover {
             long number = Rows.number(range.key(), 1);
             long before = removal.readBytes;
             batch.delete(range.key());
-            removal.logIndex = Rows.number(range.key(), 0);
+            removal.beginEntry(Rows.number(range.key(), 0));
             removal.readMessages++; // so that empty ranges are limited too
             removal.scanAndDelete(number, Rows.number(range.key(), 2), Rows.valueOf(range.value()));
             bytes.merge(number, removal.readBytes - before, Long::sum);
@@ -230,7 +254,7 @@ final class MessageRemover {
       db.whileOpen(
           "write",
           () -> {
-            dead.write(batch, removal.frames, DeadFrames.NO_ENTRY);
+            dead.write(batch, removal.frames, removal.oldestIndex);
             db.write(batch);
             return true;
           });

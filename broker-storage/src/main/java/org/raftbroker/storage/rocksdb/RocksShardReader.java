@@ -295,6 +295,11 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public long agedIndex() {
+    return read(store -> store.garbage.agedIndex());
+  }
+
+  @Override
   public long lastTimeMillis() {
     return read(store -> store.position.timeMillis());
   }

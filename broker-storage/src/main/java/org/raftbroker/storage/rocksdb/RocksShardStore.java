@@ -2,7 +2,6 @@ package org.raftbroker.storage.rocksdb;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -65,7 +64,8 @@ public final class RocksShardStore implements AutoCloseable {
   final Journal journal;
   final TierRows tier;
   final BacklogRows backlog;
-  private final GarbageCollector garbage;
+  final GarbageCollector garbage;
+  private final DeletionDeadline deletionDeadline;
   private final JournalCleaner journalCleaner;
   final Map<Long, OriginState> origins = new HashMap<>();
 
@@ -87,7 +87,8 @@ public final class RocksShardStore implements AutoCloseable {
   private volatile long subjectCount;
   private boolean failed;
 
-  RocksShardStore(Database db, StoreBudget unsplit, Duration deletionDeadline) {
+  RocksShardStore(Database db, StoreBudget unsplit, DeletionDeadline deletionDeadline) {
+    this.deletionDeadline = deletionDeadline;
     this.db = db;
     this.budget = unsplit;
     this.log = new MessageLog(db);
@@ -125,6 +126,7 @@ public final class RocksShardStore implements AutoCloseable {
     fitBudget();
     loadOrigins();
     loadSettings();
+    deletionDeadline.onOpened(db, db.bytes());
   }
 
   private long stateCacheBytes() {
@@ -585,7 +587,9 @@ public final class RocksShardStore implements AutoCloseable {
 
   /**
    * Returns the last log entry whose removals are due to leave the disk, or -1 if there is none.
-   * The Raft log contains the removed bodies too, so it must be purged up to this entry.
+   * The Raft log contains the removed bodies too, so it must be purged up to this entry. It
+   * advances when a sixteenth of a removal's deadline and 15 minutes remain, but not before half of
+   * the deadline. Later removals of up to a thirty-second of the deadline are included.
    * Thread-safe.
    */
   public long erasedIndex() {
@@ -621,6 +625,7 @@ public final class RocksShardStore implements AutoCloseable {
 
   @Override
   public void close() {
+    deletionDeadline.onClosed(db);
     db.close();
   }
 

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -95,7 +94,7 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final ColumnFamilyOptions frameOptions;
   private final StoreBudget budget;
-  private final Duration deletionDeadline;
+  private final DeletionDeadline deletionDeadline;
 
   /** Creates the shared resources for stores on a large disk, with as much heap as block cache. */
   public RocksStores(StoreConfig config, int shards) {
@@ -125,7 +124,7 @@ public final class RocksStores implements AutoCloseable {
             Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, compactionBytes / 4));
     RocksDB.loadLibrary();
 
-    deletionDeadline = config.deletionDeadline();
+    deletionDeadline = new DeletionDeadline(config.deletionDeadline());
     budget =
         new StoreBudget(
             shards, heapBytes, bufferBytes, Math.min(journalBytes, Journal.DEFAULT_BYTES));
@@ -268,6 +267,11 @@ public final class RocksStores implements AutoCloseable {
               where, e.getMessage()),
           e);
     }
+  }
+
+  /** Returns the deletion deadline of the open stores. */
+  public DeletionDeadline deletionDeadline() {
+    return deletionDeadline;
   }
 
   /** Opens or creates a store; fails if it is corrupt, or locked by another process. */

@@ -77,7 +77,9 @@ import org.raftbroker.storage.VersionedMap;
  *
  * <pre>
  * c                                    the state of the {@link GarbageCollector}
+ * e firstIndex                         last log index and time of a period of removals: {@link ErasureSchedule}
  * g position number id                 size of a frame whose message row is deleted: {@link DeadFrames}
+ * y family from                        oldest log index and end of a key range with deleted bodies: {@link DeadRanges}
  * z logIndex number fromId             toId of removed messages whose rows remain: {@link MessageRemover}
  * </pre>
  */
@@ -124,6 +126,8 @@ final class Rows {
   static final byte COLLECTOR = 'c';
   static final byte DEAD_FRAME = 'g';
   static final byte DEFERRED = 'z';
+  static final byte PERIOD = 'e';
+  static final byte DEAD_RANGE = 'y';
 
   private static final int GAP_BYTES = 16;
 

@@ -4,6 +4,7 @@ import static org.raftbroker.config.ConfigSection.GIB;
 import static org.raftbroker.config.ConfigSection.MIB;
 
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.ConfigSection;
 
 /**
@@ -17,11 +18,14 @@ import org.raftbroker.config.ConfigSection;
  *     default a sixth of the heap's size, from 40 to 256 MiB. Larger buffers produce fewer, larger
  *     files
  * @param deletionDeadline the time within which a removed message leaves this node's disk; 10 s to
- *     365 d, default 24 h. While removals continue, the store may be rewritten twice in this time
+ *     365 d, or by default null ({@code auto}), with which the {@link DeletionDeadline} grows with
+ *     the stores
  */
-public record StoreConfig(long blockCacheBytes, long writeBufferBytes, Duration deletionDeadline) {
-  public static final StoreConfig DEFAULT =
-      new StoreConfig(32L * MIB, 40L * MIB, Duration.ofHours(24));
+public record StoreConfig(
+    long blockCacheBytes, long writeBufferBytes, @Nullable Duration deletionDeadline) {
+  private static final String AUTOMATIC = "auto";
+
+  public static final StoreConfig DEFAULT = new StoreConfig(32L * MIB, 40L * MIB, null);
 
   public static StoreConfig read(ConfigSection yaml, long heapBytes) {
     long cacheBytes = Math.max(DEFAULT.blockCacheBytes, heapBytes / 7 / MIB * MIB);
@@ -29,11 +33,13 @@ public record StoreConfig(long blockCacheBytes, long writeBufferBytes, Duration 
     return new StoreConfig(
         yaml.bytes("blockCacheBytes", cacheBytes, 4L * MIB, 64 * GIB),
         yaml.bytes("writeBufferBytes", bufferBytes, 8L * MIB, 16 * GIB),
-        yaml.duration(
-            "deletionDeadline",
-            DEFAULT.deletionDeadline,
-            Duration.ofSeconds(10),
-            Duration.ofDays(365)));
+        yaml.text("deletionDeadline", AUTOMATIC).equals(AUTOMATIC)
+            ? null
+            : yaml.duration(
+                "deletionDeadline",
+                Duration.ofDays(1),
+                Duration.ofSeconds(10),
+                Duration.ofDays(365)));
   }
 
   /** Returns the temporary disk space with which compactions write the least. */

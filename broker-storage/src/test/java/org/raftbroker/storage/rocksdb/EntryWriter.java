@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
@@ -15,6 +16,7 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
@@ -39,6 +41,8 @@ public final class EntryWriter {
   private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
   private final List<StoredMessage> messages = new ArrayList<>();
   private final List<GroupChanges.Wakeup> wakeups = new ArrayList<>();
+  private final Map<GroupChanges.DeadLetterKey, Optional<LogDeadLetter>> deadLetters =
+      new LinkedHashMap<>();
   private final List<ReservedRange> reserved = new ArrayList<>();
   private final Map<Long, OriginState> origins = new LinkedHashMap<>();
   private final List<Long> forgottenOrigins = new ArrayList<>();
@@ -150,6 +154,16 @@ public final class EntryWriter {
     return this;
   }
 
+  /** Stores a dead letter with the given body, or deletes it if the body is empty. */
+  EntryWriter deadLetter(Subject subject, ByteString body) {
+    deadLetters.put(
+        new GroupChanges.DeadLetterKey(1, subject, 1),
+        body.isEmpty()
+            ? Optional.empty()
+            : Optional.of(LogDeadLetter.newBuilder().setBody(body).build()));
+    return this;
+  }
+
   EntryWriter wakeGroup(Subject subject) {
     wakeups.add(
         new GroupChanges.Wakeup(new GroupChanges.CursorKey(1, subject), null, state(subject)));
@@ -227,8 +241,18 @@ public final class EntryWriter {
             Changes.Tier.NONE,
             null,
             new GroupChanges(
-                Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), List.of(),
-                Map.of(), List.of(), List.of(), wakeups),
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                List.of(),
+                deadLetters,
+                List.of(),
+                List.of(),
+                Map.of(),
+                List.of(),
+                List.of(),
+                wakeups),
             split));
     return messages.stream().map(StoredMessage::id).toList();
   }

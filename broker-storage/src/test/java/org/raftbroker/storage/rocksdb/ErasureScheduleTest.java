@@ -3,65 +3,107 @@ package org.raftbroker.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.State;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Step;
+import org.raftbroker.storage.rocksdb.ErasureSchedule.Target;
 
 final class ErasureScheduleTest {
-  private static final Duration DEADLINE = Duration.ofSeconds(40);
+  private static final long HOUR = Duration.ofHours(1).toMillis();
+  private static final long DAY = 24 * HOUR;
   private static final long GIB = 1L << 30;
 
-  private final ErasureSchedule schedule = new ErasureSchedule(DEADLINE, ErasureSchedule.State.NEW);
+  /** The age at which a file's garbage must be gone, with a deadline of a day. */
+  private static final long FILE_AGE = DAY - DAY / 16 - 10_000;
+
+  private final ErasureSchedule schedule = schedule(State.NEW);
 
   @Test
-  void laterRemovalsDoNotPostponeAnErasure() {
-    assertThat(schedule.isDue(1_000_000)).isFalse();
+  void plansEachFileForItsOwnOldestGarbage() {
+    schedule.onRemoval(1, 0);
+    schedule.onRemoval(2, 5 * HOUR);
 
-    schedule.onRemoval(1, 1_000);
-    schedule.onRemoval(2, 20_000);
+    var plan = schedule.plan(List.of(target(2, 0), target(1, 0)), 0, 1);
 
-    assertThat(schedule.isDue(20_999)).isFalse();
-    assertThat(schedule.isDue(21_000)).isTrue();
+    assertThat(plan).map(Step::startMillis).containsExactly(FILE_AGE, FILE_AGE + 5 * HOUR);
   }
 
   @Test
   void spreadsALargeStoreOverAQuarterOfTheDeadline() {
-    schedule.start(0, 1, 10 * GIB, 1);
+    schedule.onRemoval(1, 0);
+    Target half = target(1, 675 * GIB);
 
-    schedule.onStep(5 * GIB);
+    var plan = schedule.plan(List.of(half, half), 2 * half.bytes(), 1);
 
-    assertThat(schedule.permitsStep(4_999)).isFalse();
-    assertThat(schedule.permitsStep(5_001)).isTrue();
+    assertThat(plan)
+        .map(step -> Math.round((double) (FILE_AGE - step.startMillis()) / 1000) * 1000)
+        .containsExactly(6 * HOUR, 3 * HOUR);
   }
 
   @Test
   void erasesASmallStoreAtItsShareOfTheMinimumRate() {
-    schedule.start(0, 1, 1, 4);
+    schedule.onRemoval(1, 0);
 
-    schedule.onStep(ErasureSchedule.MIN_BYTES_PER_SECOND);
+    var plan = schedule.plan(List.of(target(1, ErasureSchedule.MIN_BYTES_PER_SECOND)), 1, 4);
 
-    assertThat(schedule.permitsStep(3_999)).isFalse();
-    assertThat(schedule.permitsStep(4_001)).isTrue();
+    assertThat(FILE_AGE - plan.element().startMillis()).isBetween(3_999L, 4_000L);
   }
 
   @Test
-  void restartRepeatsOnlyAnUnfinishedErasure() {
-    schedule.onRemoval(1, 1_000);
-    schedule.start(21_000, 1, GIB, 1);
-    assertThat(new ErasureSchedule(DEADLINE, schedule.state()).isDue(21_000)).isTrue();
+  void erasedIndexLagsThePresentByMostOfTheDeadline() {
+    for (int hour = 0; hour <= 48; hour++) {
+      schedule.onRemoval(hour, hour * HOUR);
+      schedule.advance(hour * HOUR, DAY);
 
-    schedule.finish();
-
-    assertThat(new ErasureSchedule(DEADLINE, schedule.state()).isDue(1_000_000)).isFalse();
-    assertThat(schedule.state().erasedIndex()).isOne();
+      assertThat(schedule.state().erasedIndex()).isEqualTo(Math.max(-1, hour - 23));
+    }
   }
 
   @Test
-  void removalThatIsBeingWrittenAtTheStartNeedsAnotherErasure() {
-    schedule.onRemoval(1, 1_000);
-    schedule.onRemoval(2, 21_000);
+  void agedIndexFollowsTheShortestDeadline() {
+    schedule.onRemoval(1, 0);
 
-    schedule.start(21_000, 1, GIB, 1);
-    schedule.finish();
+    schedule.advance(DAY / 2, 30 * DAY);
 
-    assertThat(schedule.isDue(41_000)).isTrue();
+    assertThat(schedule.agedIndex()).isOne();
+    assertThat(schedule.state().erasedIndex()).isEqualTo(-1);
+  }
+
+  @Test
+  void deadlineShrinksNoFasterThanTimePassesEvenAcrossARestart() {
+    schedule.advance(0, 30 * DAY);
+    ErasureSchedule restarted = schedule(schedule.state());
+
+    restarted.advance(2 * DAY, DAY);
+
+    assertThat(restarted.deadlineMillis()).isEqualTo(28 * DAY);
+  }
+
+  @Test
+  void configuredDeadlineAppliesAtOnce() {
+    schedule.advance(0, 30 * DAY);
+    var configured =
+        new ErasureSchedule(new DeletionDeadline(Duration.ofHours(1)), schedule.state(), List.of());
+
+    configured.advance(0, HOUR);
+
+    assertThat(configured.deadlineMillis()).isEqualTo(HOUR);
+  }
+
+  @Test
+  void limitsItsPeriodsWhileErasureIsStuck() {
+    LongStream.range(0, 1000).forEach(day -> schedule.onRemoval(day, day * DAY));
+
+    assertThat(schedule.forgetBefore(1000)).hasSize(ErasureSchedule.MAX_PERIODS);
+  }
+
+  private static ErasureSchedule schedule(State state) {
+    return new ErasureSchedule(new DeletionDeadline(null), state, List.of());
+  }
+
+  private static Target target(long oldestIndex, long bytes) {
+    return new Target(oldestIndex, bytes, flushedIndex -> bytes);
   }
 }

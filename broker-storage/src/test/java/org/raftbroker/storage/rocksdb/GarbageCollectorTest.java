@@ -1,15 +1,18 @@
 package org.raftbroker.storage.rocksdb;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -27,7 +30,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.SstFileMetaData;
+import org.rocksdb.WriteBatch;
 
 /** Compares a store, and the bytes in its files, with a model of the messages that it retains. */
 final class GarbageCollectorTest {
@@ -113,10 +118,10 @@ final class GarbageCollectorTest {
     purge(subject(0), 0.05);
     long removalIndex = store.appliedIndex();
 
-    passMillis(DEADLINE_MILLIS / 2 - 1);
+    passMillis(DEADLINE_MILLIS * 7 / 8);
     assertThat(marksOnDisk()).containsAll(removedMarks);
     assertThat(store.erasedIndex()).isEqualTo(-1);
-    passMillis(DEADLINE_MILLIS / 2);
+    passMillis(DEADLINE_MILLIS / 8);
 
     assertThat(marksOnDisk()).doesNotContainAnyElementsOf(removedMarks).hasSize(retained.size());
     assertThat(store.erasedIndex()).isEqualTo(removalIndex);
@@ -130,6 +135,132 @@ final class GarbageCollectorTest {
     publish(SUBJECTS, 100);
 
     assertThat(store.compact(now + 10 * DEADLINE_MILLIS, false, 100 * MIB)).isFalse();
+  }
+
+  /** Regression test: one removal made all files with garbage, and all rows, due at once. */
+  @Test
+  void rewritesAFileOnceAndOnlyForItsOwnGarbage() throws IOException {
+    for (int i = 0; i < 3; i++) {
+      publishFile(subject(i), 2_000);
+    }
+    Set<String> untouched = logFiles().keySet();
+    Set<String> rowFiles = messageFiles();
+    purge(subject(0), 0.01);
+    passMillis(DEADLINE_MILLIS / 2);
+    purge(subject(0), 0.01);
+    purge(subject(1), 0.01);
+    store.flush();
+    crash();
+
+    passMillis(DEADLINE_MILLIS / 2);
+    assertThat(logFiles().keySet()).filteredOn(untouched::contains).hasSize(2);
+    assertThat(marksOnDisk()).hasSize(retained.size() + 1);
+    Set<String> afterFirst = logFiles().keySet();
+    passMillis(DEADLINE_MILLIS / 2);
+
+    assertThat(logFiles().keySet()).filteredOn(afterFirst::contains).hasSize(2);
+    assertThat(marksOnDisk()).doesNotContainAnyElementsOf(removedMarks);
+    assertThat(messageFiles()).containsAll(rowFiles);
+    assertThat(stores.deletionDeadline().problem(now + DEADLINE_MILLIS)).isNull();
+  }
+
+  /** Regression test: the first row of a file survived beside its tombstone in the last level. */
+  @ParameterizedTest(name = "{0} bytes, flushed: {1}")
+  @CsvSource({"40, true", "2000, true", "2000, false"})
+  void erasesAnExpiredMessage(int bytes, boolean isFlushed) throws IOException {
+    publish(subject(0), bytes, now + 1);
+    for (int i = 0; i < 10; i++) {
+      publish(subject(0), bytes, 0);
+    }
+    if (isFlushed) {
+      store.flush();
+    }
+    now++;
+    expire();
+
+    passMillis(DEADLINE_MILLIS);
+    store.flush();
+
+    assertThat(marksOnDisk()).doesNotContainAnyElementsOf(removedMarks).hasSize(10);
+  }
+
+  @Test
+  void erasesADeletedDeadLetter() throws IOException {
+    String body = randomBody(100);
+    apply(entry -> entry.deadLetter(subject(0), ByteString.copyFrom(body, ISO_8859_1)));
+    store.flush();
+    apply(entry -> entry.deadLetter(subject(0), ByteString.EMPTY));
+    removedMarks.add(mark(new Message(subject(0), 1, body, 0)));
+    assertThat(marksOnDisk()).hasSize(1);
+
+    passMillis(DEADLINE_MILLIS);
+
+    assertThat(marksOnDisk()).isEmpty();
+  }
+
+  @Test
+  void erasesWhatThePreviousReleaseHasRemoved() throws IOException, RocksDBException {
+    publishFile(subject(0), 40);
+    publishFile(subject(1), 2_000);
+    purge(subject(0), 0.01);
+    purge(subject(1), 0.01);
+    byte[] state = Rows.numbers(Rows.COLLECTOR);
+    try (WriteBatch batch = new WriteBatch()) {
+      batch.put(state, Arrays.copyOf(requireNonNull(store.db.get(state)), 5 * Long.BYTES));
+      batch.deleteRange(Rows.numbers(Rows.PERIOD), Rows.after(Rows.PERIOD));
+      batch.deleteRange(Rows.numbers(Rows.DEAD_RANGE), Rows.after(Rows.DEAD_RANGE));
+      store.db.write(batch);
+    }
+    store.flush();
+    crash();
+
+    passMillis(DEADLINE_MILLIS);
+
+    assertThat(marksOnDisk()).doesNotContainAnyElementsOf(removedMarks).hasSize(retained.size());
+  }
+
+  @Test
+  void reportsAnErasureThatIsOverdueUntilItIsDone() {
+    publishFile(subject(0), 2_000);
+    purge(subject(0), 0.01);
+    store.compact(now, false, 4 * MIB);
+    DeletionDeadline deadline = stores.deletionDeadline();
+    assertThat(deadline.problem(now + DEADLINE_MILLIS)).isNull();
+
+    now += DEADLINE_MILLIS + Duration.ofHours(3).toMillis();
+
+    assertThat(deadline.problem(now))
+        .isEqualTo("removed messages are still on disk 3h after their deletion deadline of 1d");
+    passMillis(1);
+    assertThat(deadline.overdue(now)).isZero();
+  }
+
+  private void publishFile(Subject subject, int bytes) {
+    for (int i = 0; i < 50; i++) {
+      publish(subject, bytes, 0);
+    }
+    store.flush();
+  }
+
+  private void publish(Subject subject, int bytes, long expiresAtMillis) {
+    String body = randomBody(bytes);
+    retained.add(
+        new Message(subject, lastIds.merge(subject, 1L, Long::sum), body, expiresAtMillis));
+    apply(entry -> entry.append(subject, body.getBytes(ISO_8859_1), expiresAtMillis));
+  }
+
+  private String randomBody(int bytes) {
+    byte[] body = new byte[bytes];
+    random.nextBytes(body);
+    return new String(body, ISO_8859_1);
+  }
+
+  private Set<String> messageFiles() {
+    return store
+        .db
+        .files(store.db.messages)
+        .map(SstFileMetaData::fileName)
+        .collect(Collectors.toSet());
   }
 
   private void publish(int subjects, int count) {
@@ -227,7 +358,10 @@ final class GarbageCollectorTest {
     long end = now + millis;
     while (now < end) {
       now = Math.min(end, now + DEADLINE_MILLIS / 48);
-      store.compact(now, false, 4 * MIB);
+      boolean hasWork = true;
+      while (hasWork) { // a node calls it every second
+        hasWork = store.compact(now, false, 4 * MIB);
+      }
     }
   }
 

@@ -242,7 +242,10 @@ final class MessageLogTest {
     entry(store, ++now).expire(1).purge(ORDERS, 1).remove(ORDERS).write();
 
     assertThat(store.reader().stored(ORDERS, 1, MIB)).isEmpty();
-    assertThat(new DeadFrames(store.db).first(0, Long.MAX_VALUE)).isPresent();
+    assertThat(
+            store.db.keys(
+                store.db.rows, Rows.numbers(Rows.DEAD_FRAME), Rows.after(Rows.DEAD_FRAME)))
+        .isNotEmpty();
   }
 
   /** Regression test: the result depended on how far each replica had come with the deletion. */
