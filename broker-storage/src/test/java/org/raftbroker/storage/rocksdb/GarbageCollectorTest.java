@@ -9,6 +9,7 @@ import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -379,7 +380,15 @@ final class GarbageCollectorTest {
   }
 
   /** Returns the marks of all messages, retained or not, that any file of the store contains. */
-  private Set<String> marksOnDisk() throws IOException {
+  private Set<String> marksOnDisk() {
+    // A background compaction may replace a file between the listing and the read.
+    return await()
+        .pollDelay(Duration.ZERO)
+        .ignoreException(NoSuchFileException.class)
+        .until(this::readMarks, marks -> true);
+  }
+
+  private Set<String> readMarks() throws IOException {
     Set<String> marks = new HashSet<>(removedMarks);
     retained.forEach(message -> marks.add(mark(message)));
     boolean[] isPrefix = new boolean[1 << 16];
