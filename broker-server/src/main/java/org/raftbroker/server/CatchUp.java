@@ -62,7 +62,7 @@ final class CatchUp {
 
   /** A learner does not count, because other nodes serve the shard until it is a voter. */
   private static boolean isFarBehind(Shard shard) {
-    if (shard.status().servesLocally()) {
+    if (shard.status().servesLocally() || shard.status().impairment() != null) {
       return false; // checked first, because replica() may block on the disk
     }
     ReplicaStatus status = shard.status().replica();

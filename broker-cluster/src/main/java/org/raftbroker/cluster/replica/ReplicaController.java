@@ -50,6 +50,7 @@ public final class ReplicaController {
   private ReplicaAction previous = Local.WAIT;
   private int failedDecisions;
   private int handOverDecisions;
+  private long highestAppliedIndex = -1;
 
   /**
    * The input of one decision.
@@ -285,8 +286,12 @@ public final class ReplicaController {
       deadline.reset();
       throw new TimeoutException(blocked.reason());
     } else if (replica.state().isRebuilding()) {
+      if (replica.appliedIndex() > highestAppliedIndex) {
+        highestAppliedIndex = replica.appliedIndex();
+        deadline.reset(); // the files shrink whenever the learner purges its log
+      }
       deadline.check(
-          replica.receivedBytes() + replica.appliedIndex(),
+          replica.receivedBytes(),
           "the new replica is not catching up;"
               + " check this node's disk space and its connection to the leader");
     } else if (replica.leads() && hasSurplusVoters(replica, placement)) {

@@ -463,6 +463,10 @@ final class LogSender extends LogAppenderBase {
   private void failed(Exception e) throws InterruptedException {
     closeConnection();
     reader.release();
+    // Judge the follower anew once its replica responds. A stopped one does not report its
+    // download.
+    needsSnapshot = false;
+    sendsSnapshot = false;
     if (isRunning()) {
       boolean isNew = e instanceof RuntimeException && !e.toString().equals(lastDefect);
       log.atLevel(isNew ? Level.WARN : Level.DEBUG)

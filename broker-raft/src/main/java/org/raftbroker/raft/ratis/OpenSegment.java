@@ -45,6 +45,10 @@ final class OpenSegment {
     }
     long maxBytes =
         RaftServerConfigKeys.Log.segmentSizeMax(division.getRaftServer().getProperties()).getSize();
+    if (bytes > maxBytes) {
+      return entries
+          .size(); // the group started with larger segments, or an entry exceeded the limit
+    }
     int fitting = 0;
     while (fitting < entries.size() && bytes + frameBytes(entries.get(fitting)) <= maxBytes) {
       bytes += frameBytes(entries.get(fitting++));

@@ -109,10 +109,11 @@ public final class CatchUpTracker {
         run.remainingBytes,
         Math.round(Math.max(0, receivedBytes - run.older.receivedBytes) / seconds),
         gainedBytes > 0 ? (long) Math.ceil(run.remainingBytes * seconds / gainedBytes) : -1,
-        run.isFarBehind);
+        isFarBehind());
   }
 
+  /** A replica without a leader is not far behind, because it may have the only surviving copy. */
   synchronized boolean isFarBehind() {
-    return run != null && run.isFarBehind;
+    return run != null && run.isFarBehind && nanoClock.getAsLong() - reportedNanos < ABSENT_NANOS;
   }
 }

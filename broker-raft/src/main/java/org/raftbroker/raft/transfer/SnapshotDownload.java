@@ -2,6 +2,7 @@ package org.raftbroker.raft.transfer;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -140,7 +141,7 @@ public final class SnapshotDownload {
       boolean continues = advance(request);
       isFailing = false;
       return continues;
-    } catch (IOException e) {
+    } catch (IOException | UncheckedIOException e) {
       log.atLevel(isFailing ? Level.DEBUG : Level.WARN)
           .addKeyValue("shard", shard)
           .addKeyValue("why", e.toString())

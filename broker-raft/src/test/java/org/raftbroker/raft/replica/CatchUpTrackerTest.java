@@ -63,6 +63,15 @@ final class CatchUpTrackerTest {
     assertThat(tracker.status()).isEqualTo(new CatchUpStatus(true, 901 * MIB, MIB, MIB, 1, true));
   }
 
+  @Test
+  void replicaThatHasLostItsLeaderServesWhatItHas() {
+    report(300);
+
+    nanos += TimeUnit.SECONDS.toNanos(10);
+
+    assertThat(tracker.isFarBehind()).isFalse();
+  }
+
   private void report(long missingMib) {
     nanos += TimeUnit.SECONDS.toNanos(1);
     tracker.onReport(missingMib * MIB, OptionalLong.empty());

@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -142,6 +143,38 @@ class DiskFullTest {
     assertThat(disks.freeBytes(3)).as("nothing is copied").isGreaterThan(100L * MIB);
     disks.unfill(3);
     cluster.awaitAllReplicas();
+  }
+
+  /**
+   * Regression test: a follower whose disk was half full had no room for a snapshot, and never
+   * rejoined.
+   */
+  @Test
+  void halfFullDiskTakesASnapshotInsteadOfItsOldReplica() throws IOException {
+    LocalCluster cluster = start();
+    publishLarge(cluster.client(1), 170);
+    cluster.awaitAllReplicas();
+    int leader = cluster.leaderOf(0);
+    int follower = leader % 3 + 1;
+    cluster.node(follower).kill();
+    long missed = cluster.replica(leader, 0).orElseThrow().getCommitIndex() + 1;
+    await("the log has given way to the disk's reserve")
+        .atMost(TIMEOUT)
+        .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
+        .until(
+            () -> {
+              cluster.client(leader).publish("compressible", "x".repeat(MIB));
+              return cluster.node(leader).firstLogIndex(0) > missed;
+            });
+
+    cluster.restart(follower);
+
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> cluster.node(follower).log().contains("replica has caught up and is a voter"));
+    cluster.awaitAllReplicas();
+    assertThat(cluster.replica(follower, 0).orElseThrow().getStoreBytes())
+        .isGreaterThan(170L * MIB);
   }
 
   private LocalCluster start() {
