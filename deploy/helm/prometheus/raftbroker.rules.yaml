@@ -424,8 +424,7 @@ groups:
 
   - name: raftbroker-disk-and-archive
     rules:
-      # A split needs as much free space as the stores occupy. The second condition holds from about 40 % of the disk,
-      # when the stores can still grow by a quarter.
+      # The second condition is the sizing rule: a fifth of the disk stays free for the Raft log and for compactions.
       - alert: RaftBrokerDiskFills
         expr: >-
           max by (namespace, job, instance) (
@@ -433,15 +432,15 @@ groups:
             and predict_linear(broker_disk_free_bytes[6h], 24 * 3600) < broker_disk_reserve_bytes
           )
           or sum by (namespace, job, instance) (broker_store_bytes)
-          > on (namespace, job, instance) (broker_disk_free_bytes - broker_disk_reserve_bytes) * 2 / 3
+          > on (namespace, job, instance) (broker_disk_free_bytes - broker_disk_reserve_bytes) * 4
         for: 1h
         labels:
           severity: ticket
         annotations:
           summary: The disk of {{ $labels.instance }} needs more space
           description: >-
-            At the rate of the last six hours, the disk will be full within a day, or its stores leave little
-            room for a split.
+            At the rate of the last six hours, the disk will be full within a day, or its stores occupy more than
+            four fifths of it.
           runbook: docs/operations/runbooks/storage.md#low-disk-headroom
       - alert: RaftBrokerDiskAlmostFull
         expr: job_instance:broker_disk_free_bytes:ratio < 0.1

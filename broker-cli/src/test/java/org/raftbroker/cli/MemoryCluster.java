@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.raftbroker.proto.admin.CatchUp;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
@@ -31,6 +32,7 @@ public final class MemoryCluster {
   private final SortedMap<String, State> stateById = new TreeMap<>();
   private final List<List<String>> placements = new ArrayList<>();
   private final List<SortedMap<String, Role>> roleByMember = new ArrayList<>();
+  private final Map<String, Replica> catchUpByMember = new HashMap<>();
   private final Map<String, ClusterDescription> oldMapById = new HashMap<>();
   private final List<String> unseen = new ArrayList<>();
   private final List<String> configured = new ArrayList<>();
@@ -110,6 +112,11 @@ public final class MemoryCluster {
     return map.build();
   }
 
+  /** Makes all replicas of a member report this progress. */
+  public synchronized void catchUp(String memberId, CatchUp.Builder progress) {
+    catchUpByMember.put(memberId, Replica.newBuilder().setCatchUp(progress).build());
+  }
+
   synchronized NodeDescription describeNode(String askedId) {
     NodeDescription.Builder node =
         NodeDescription.newBuilder().setCluster("local").setNodeId(askedId).setVersion("1.0");
@@ -126,7 +133,7 @@ public final class MemoryCluster {
       Role role = roleByMember.get(shard).get(askedId);
       if (role != null) {
         node.addReplicas(
-            Replica.newBuilder()
+            catchUpByMember.getOrDefault(askedId, Replica.getDefaultInstance()).toBuilder()
                 .setShard(shard)
                 .setRole(role)
                 .setTerm(3)

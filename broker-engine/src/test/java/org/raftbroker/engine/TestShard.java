@@ -43,6 +43,7 @@ import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.CatchUpStatus;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
@@ -149,6 +150,8 @@ public final class TestShard
   /** Bounds that were read after a read barrier are returned once this future completes. */
   public volatile CompletableFuture<Boolean> currentBounds = completedFuture(true);
 
+  public volatile ReplicaStatus.Role role = ReplicaStatus.Role.LEADER;
+  public volatile @Nullable CatchUpStatus catchUp;
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
 
   public TestShard(Path directory) {
@@ -514,14 +517,14 @@ public final class TestShard
 
   @Override
   public ReplicaStatus status() {
-    return isServing ? status.get() : ReplicaStatus.absent(shard.number(), null);
+    return isServing || catchUp != null ? status.get() : ReplicaStatus.absent(shard.number(), null);
   }
 
   private ReplicaStatus storeStatus() {
     long index = store.appliedIndex();
     return new ReplicaStatus(
         shard.number(),
-        ReplicaStatus.Role.LEADER,
+        role,
         "n1",
         term.get(),
         index,
@@ -533,7 +536,7 @@ public final class TestShard
         store.reader().archive(),
         false,
         List.of("n1"),
-        null);
+        catchUp);
   }
 
   @Override

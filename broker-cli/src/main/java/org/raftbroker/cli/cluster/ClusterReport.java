@@ -51,6 +51,7 @@ final class ClusterReport {
     lines.addAll(members(view).take());
     lines.add("");
     lines.addAll(shards(view).take());
+    addSection(lines, "catching up:", CatchUpReport.lines(view));
     addSection(lines, "notes:", notes(view));
     addSection(lines, "problems:", problems);
     return lines;
@@ -256,15 +257,7 @@ final class ClusterReport {
   }
 
   private static String upFor(long startedAtMillis) {
-    Duration up = Duration.ofMillis(Math.max(0, System.currentTimeMillis() - startedAtMillis));
-    if (up.toDays() > 0) {
-      return up.toDays() + "d" + up.toHoursPart() + "h";
-    }
-    if (up.toHours() > 0) {
-      return up.toHours() + "h" + up.toMinutesPart() + "m";
-    }
-    return up.toMinutes() > 0
-        ? up.toMinutes() + "m" + up.toSecondsPart() + "s"
-        : up.toSeconds() + "s";
+    return Quantity.duration(
+        Duration.ofMillis(Math.max(0, System.currentTimeMillis() - startedAtMillis)));
   }
 }

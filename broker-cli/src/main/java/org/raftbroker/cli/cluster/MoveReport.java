@@ -9,6 +9,7 @@ import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.Replica;
 
 /** Describes the replica moves in progress. */
 final class MoveReport {
@@ -53,7 +54,10 @@ final class MoveReport {
   /** Returns a shard's moves, such as {@code shard 4 moves n1 -> n5 (1200 entries behind)}. */
   static String moves(ShardReplicas shard) {
     String from = String.join(", ", shard.leaving());
-    String to = shard.arriving().stream().map(MoveReport::text).collect(Collectors.joining(", "));
+    String to =
+        shard.arriving().stream()
+            .map(arrival -> text(shard, arrival))
+            .collect(Collectors.joining(", "));
     if (from.isEmpty()) {
       return "shard " + shard.number() + " is being added to " + to;
     }
@@ -62,11 +66,15 @@ final class MoveReport {
         + (to.isEmpty() ? " leaves " + from : " moves " + from + " -> " + to);
   }
 
-  private static String text(ShardReplicas.Arrival arrival) {
+  private static String text(ShardReplicas shard, ShardReplicas.Arrival arrival) {
     Long behind = arrival.behind();
-    return "%s (%s)"
-        .formatted(
-            arrival.memberId(),
-            behind == null ? "not created yet" : Quantity.entries(behind) + " behind");
+    String progress =
+        shard
+            .at(arrival.memberId())
+            .map(ShardReplicas.Placed::replica)
+            .filter(Replica::hasCatchUp)
+            .map(replica -> CatchUpReport.text(replica.getCatchUp()))
+            .orElse(behind == null ? "not created yet" : Quantity.entries(behind) + " behind");
+    return "%s (%s)".formatted(arrival.memberId(), progress);
   }
 }

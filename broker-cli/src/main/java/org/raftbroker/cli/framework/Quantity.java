@@ -1,5 +1,6 @@
 package org.raftbroker.cli.framework;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 
@@ -16,6 +17,19 @@ public final class Quantity {
 
   public static String entries(long number) {
     return number + (number == 1 ? " entry" : " entries");
+  }
+
+  /** Returns the two largest units of a duration, such as {@code 3h20m}. */
+  public static String duration(Duration time) {
+    if (time.toDays() > 0) {
+      return time.toDays() + "d" + time.toHoursPart() + "h";
+    }
+    if (time.toHours() > 0) {
+      return time.toHours() + "h" + time.toMinutesPart() + "m";
+    }
+    return time.toMinutes() > 0
+        ? time.toMinutes() + "m" + time.toSecondsPart() + "s"
+        : time.toSeconds() + "s";
   }
 
   /** Returns a rounded size, such as {@code 5.6 MiB}. */

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryCluster;
+import org.raftbroker.proto.admin.CatchUp;
 
 /** Tests how {@code brokerctl cluster} shows desired placements and moving replicas. */
 class ClusterMapTest {
@@ -49,6 +50,24 @@ class ClusterMapTest {
     assertThat(members.get(3).getAsJsonObject().has("noReplicaReason")).isFalse();
     assertThat(members.get(4).getAsJsonObject().get("noReplicaReason").getAsString())
         .isEqualTo("none is placed here");
+  }
+
+  @Test
+  void showsTheProgressOfACatchUp() {
+    CatchUp.Builder progress =
+        CatchUp.newBuilder()
+            .setReceivedBytes(1L << 30)
+            .setRemainingBytes(9L << 30)
+            .setBytesPerSecond(64 << 20);
+    nodes.cluster().catchUp("n1", progress.setKind(CatchUp.Kind.SNAPSHOT).setRemainingSeconds(144));
+    nodes.cluster().catchUp("n2", progress.setKind(CatchUp.Kind.LOG).setRemainingSeconds(-1));
+
+    assertThat(ctl("cluster").lines())
+        .containsSequence(
+            "catching up:",
+            "  shard 0 on n1: snapshot, 1.0 GiB of 10.0 GiB at 64.0 MiB/s, 2m24s left",
+            "  shard 0 on n2: log, 1.0 GiB of 10.0 GiB at 64.0 MiB/s, not gaining on the leader");
+    assertThat(json().toString()).contains("\"catchUp\":{\"kind\":\"SNAPSHOT\"");
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
+import org.raftbroker.raft.CatchUpStatus;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
 
@@ -44,6 +45,30 @@ record ShardCollector(Shards shards) implements MultiCollector {
               "1 if the replica is out of service or cannot keep up, else 0; /readyz shows the reason",
               status -> status.problem() == null ? 0 : 1),
           new Metric(
+              "broker_catch_up_snapshot",
+              "1 if the replica is receiving a snapshot, else 0",
+              catchUp(progress -> progress.isSnapshot() ? 1 : 0)),
+          new Metric(
+              "broker_catch_up_received_bytes",
+              "Bytes that the replica has received in its current catch-up",
+              catchUp(CatchUpStatus::receivedBytes)),
+          new Metric(
+              "broker_catch_up_remaining_bytes",
+              "Estimated bytes that the replica lacks; 0 unless it is catching up",
+              catchUp(CatchUpStatus::remainingBytes)),
+          new Metric(
+              "broker_catch_up_bytes_per_second",
+              "Receive rate of the catch-up over the last 10 to 20 seconds",
+              catchUp(CatchUpStatus::bytesPerSecond)),
+          new Metric(
+              "broker_catch_up_remaining_seconds",
+              "Estimated time to catch up; +Inf if the replica is not gaining on the leader",
+              catchUp(
+                  progress ->
+                      progress.remainingSeconds() < 0
+                          ? Double.POSITIVE_INFINITY
+                          : progress.remainingSeconds())),
+          new Metric(
               "broker_store_bytes", "Size of the shard's store on disk", ReplicaStatus::storeBytes),
           new Metric(
               "broker_store_subjects", "Subjects in the shard's store", ReplicaStatus::subjects),
@@ -59,6 +84,10 @@ record ShardCollector(Shards shards) implements MultiCollector {
               "broker_archived_index",
               "Highest log index up to which everything is archived; -1 if none",
               status -> status.archive().archivedIndex()));
+
+  private static ToDoubleFunction<ReplicaStatus> catchUp(ToDoubleFunction<CatchUpStatus> value) {
+    return status -> status.catchUp() == null ? 0 : value.applyAsDouble(status.catchUp());
+  }
 
   private record Metric(String name, String help, ToDoubleFunction<ReplicaStatus> value) {
     MetricSnapshot of(List<ReplicaStatus> statuses) {

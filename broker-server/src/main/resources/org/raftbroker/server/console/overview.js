@@ -55,6 +55,7 @@ export class Overview {
     this.silence = el("p", {class: "problem", role: "status", hidden: true});
     this.problems = el("div", {id: "problems", class: "problem", role: "status", hidden: true});
     this.noReplica = el("p", {id: "no-replica", class: "hint", hidden: true});
+    this.catchUps = el("p", {id: "catch-ups", class: "hint", hidden: true});
     this.level = el("p", {class: "hint"});
     this.about = el("p", {class: "hint"});
     this.element = el("div", {},
@@ -62,7 +63,7 @@ export class Overview {
       this.silence, this.problems, tiles,
       el("div", {class: "charts"}, this.charts.map((chart) => chart.element)),
       el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element, this.noReplica, this.level),
-      el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
+      el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element, this.catchUps),
       el("section", {class: "card", "aria-labelledby": "events-title"}, el("h2", {id: "events-title"}, "Recent changes"), this.events),
       this.about);
     this.countGroups();
@@ -141,6 +142,9 @@ export class Overview {
     show(this.noReplica, empty.length > 0);
     setText(this.level, levelOf(cluster));
     this.shards.update(shards);
+    const catchUps = nodes.flatMap((each) => each.replicas.filter((replica) => replica.catchUp).map((replica) => catchUpOf(each.nodeId, replica)));
+    setText(this.catchUps, catchUps.sort().join("\n"));
+    show(this.catchUps, catchUps.length > 0);
     setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}.`
       + (cluster.paused ? " Automatic rebalancing is paused." : ""));
   }
@@ -151,6 +155,12 @@ export class Overview {
     this.events.replaceChildren(...(events.length ? events : [{text: "Nothing has changed since you opened this page."}]).map((event) =>
       el("li", {class: event.kind || null}, event.at ? el("time", {}, clock(event.at)) : null, event.text)));
   }
+}
+
+function catchUpOf(nodeId, {shard, catchUp: {kind, receivedBytes, remainingBytes, bytesPerSecond, remainingSeconds}}) {
+  const progress = `${bytes(receivedBytes)} of ${bytes(Number(receivedBytes) + Number(remainingBytes))} at ${bytes(bytesPerSecond)}/s`;
+  const left = Number(remainingSeconds) < 0 ? "not gaining on the leader" : `${span(Number(remainingSeconds) * 1000)} left`;
+  return `${nodeId} is catching up in shard ${shard}: ${kind.toLowerCase()}, ${progress}, ${left}.`;
 }
 
 /** Returns the cluster's feature level, and whether a rollback is possible. */

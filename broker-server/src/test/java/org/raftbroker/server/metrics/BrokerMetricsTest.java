@@ -22,6 +22,7 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.DurationBucket;
+import org.raftbroker.raft.CatchUpStatus;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -241,6 +242,26 @@ class BrokerMetricsTest {
         .contains("\nbroker_shard_problem{shard=\"1\"} 1.0\n")
         .contains("\nbroker_store_bytes{shard=\"0\"} 4096.0\n")
         .contains("\nbroker_store_subjects{shard=\"0\"} 3.0\n");
+  }
+
+  @Test
+  void exportsTheProgressOfACatchUp() {
+    TestShard shard = newShard();
+    metrics.watch(shard.shards);
+    assertThat(lines("broker_catch_up"))
+        .filteredOn(line -> !line.startsWith("#"))
+        .hasSize(5)
+        .allMatch(line -> line.endsWith(" 0.0"));
+
+    shard.catchUp = new CatchUpStatus(true, 10, 90, 5, -1, true);
+
+    assertThat(lines("broker_catch_up"))
+        .contains(
+            "broker_catch_up_snapshot{shard=\"0\"} 1.0",
+            "broker_catch_up_received_bytes{shard=\"0\"} 10.0",
+            "broker_catch_up_remaining_bytes{shard=\"0\"} 90.0",
+            "broker_catch_up_bytes_per_second{shard=\"0\"} 5.0",
+            "broker_catch_up_remaining_seconds{shard=\"0\"} +Inf");
   }
 
   @Test
