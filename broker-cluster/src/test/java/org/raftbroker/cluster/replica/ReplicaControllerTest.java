@@ -89,6 +89,80 @@ final class ReplicaControllerTest {
     assertThat(react(running(state, true, lag), "n1 n2", group)).asString().startsWith(action);
   }
 
+  @Test
+  void leaderRemovesAFollowerWithoutRoomFromTheVoters() {
+    ObservedReplica leader = leaderWithoutRoomOnN3("n1 n2 n3", 0);
+    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+
+    assertThat(controller.needsGroup(leader, leader.voterIds())).isTrue();
+    assertThat(react(leader, "n1 n2 n3", null)).isEqualTo(Local.WAIT);
+    assertThat(react(leader, "n1 n2 n3", group))
+        .isEqualTo(new RetainVoters(group, List.of("n1", "n2")));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "n1 n2 n3, 999, RetainVoters",
+    "n1 n2 n3, 1000, WAIT",
+    "n1 n3, 0, WAIT",
+    "n1 n3 n5, 0, WAIT", // n5 does not respond
+    "n1 n2 n3 n5, 0, WAIT",
+    "n1 n2 n3 n4 n5, 0, RetainVoters"
+  })
+  void followerWithoutRoomStaysUnlessTheOtherVotersAreAHealthyMajority(
+      String voters, long lagOfN2, String action) {
+    ObservedReplica leader = leaderWithoutRoomOnN3(voters, lagOfN2);
+    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+
+    assertThat(react(leader, voters, group)).asString().startsWith(action);
+  }
+
+  @Test
+  void followerWithoutRoomStaysWhileAnotherVoterIsRebuilt() {
+    followers.put("n2", HEALTHY.catchingUp());
+    ObservedReplica leader = leaderWithoutRoomOnN3("n1 n2 n3", 0);
+    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+
+    assertThat(react(leader, "n1 n2 n3", group)).isEqualTo(Local.WAIT);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"n2, n1 n2 n3", "n1, n1 n3", "n1, n1 n3 n4"})
+  void deposedOrOutdatedLeaderReplacesNoFollower(String leaderId, String voters) {
+    var group = new RaftMembership(leaderId, List.of(voters.split(" ")), false, 9);
+
+    assertThat(react(leaderWithoutRoomOnN3("n1 n2 n3", 0), "n1 n2 n3", group))
+        .isEqualTo(Local.WAIT);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"n1 n2 n3, n1 n2 n4", "n1 n2, n1 n2 n3"})
+  void onlyAPlacedVoterIsReplaced(String voters, String placement) {
+    ObservedReplica leader = leaderWithoutRoomOnN3(voters, 0);
+    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+
+    assertThat(react(leader, placement, group)).isEqualTo(Local.WAIT);
+  }
+
+  private ObservedReplica leaderWithoutRoomOnN3(String voterIds, long lagOfN2) {
+    List<String> voters = List.of(voterIds.split(" "));
+    followers.put("n3", HEALTHY.catchingUp());
+    return new ObservedReplica(
+        ReplicaState.VOTER,
+        true,
+        true,
+        true,
+        false,
+        true,
+        0,
+        9,
+        0,
+        voters,
+        Map.of("n2", lagOfN2, "n3", 5L, "n4", 0L),
+        List.of("n3"),
+        new ShardHealth("n1", HEALTHY, 0, followers, voters.size()));
+  }
+
   /** Returns a replica that has applied entry 9. */
   private ObservedReplica running(ReplicaState state, boolean leads, long lagOfN2) {
     List<String> voters = List.of("n1", "n2", "n3");
