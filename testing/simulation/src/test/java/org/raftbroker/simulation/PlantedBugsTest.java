@@ -33,6 +33,7 @@ final class PlantedBugsTest {
 
   private static final String CLUSTER = "broker-cluster/src/main/java/org/raftbroker/cluster/";
   private static final String REPLICAS = CLUSTER + "replica/ReplicaController";
+  private static final String POSITIONS = CLUSTER + "replica/FollowerPositions";
 
   private static final String DRIVERS = "broker-raft/src/main/java/org/raftbroker/raft/control/";
   private static final String MEMBERSHIP =
@@ -50,7 +51,7 @@ final class PlantedBugsTest {
         "Math.max(placement.size(), replicas())",
         "placement.size()",
         "drops below its replication factor",
-        10),
+        1),
     SILENT_UNDER_REPLICATION(
         CLUSTER + "health/NodeHealth",
         "serving.size() < map.replicas()",
@@ -62,7 +63,7 @@ final class PlantedBugsTest {
         "verified != null ? verified :",
         "mapped != null ? mapped : verified != null ? verified :",
         "does not converge",
-        15),
+        2),
     DISK_IS_NOT_VERIFIED(
         CLUSTER + "address/AddressEntry",
         "!hasExpectedDisk(responder)",
@@ -74,13 +75,13 @@ final class PlantedBugsTest {
         "isCandidate && hasContact",
         "isCandidate",
         "a node that is cut off",
-        3),
+        9),
     QUORUM_OF_THE_PLACEMENT(
         CLUSTER + "health/ClusterHealth",
         "voters = shard.voters()",
         "voters = shard.wanted()",
         "a quorum is reported as lost",
-        10),
+        3),
 
     EARLY_VOTER_REMOVAL(
         CLUSTER + "leadership/ShardHealth",
@@ -89,26 +90,50 @@ final class PlantedBugsTest {
         "before its replacement has caught up",
         1),
     DELETION_WITHOUT_A_LEADER(
-        REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted", 38),
+        REPLICAS, "&& isRemoved(seen)", "", "the last good copy is deleted", 23),
     DEPOSED_LEADER_IS_TRUSTED(
-        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log", 4),
+        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log", 3),
     UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit", 1),
     SILENT_WAIT_FOR_SPACE(
         REPLICAS,
         "throw new TimeoutException(blocked.reason());",
         "",
         "a stuck cluster reports no problem",
-        2),
+        5),
+    REPLACEMENT_WITHOUT_A_MAJORITY(
+        REPLICAS,
+        "healthy > voters.size() / 2",
+        "true",
+        "a replica that a recovery may need is discarded",
+        18),
+    REPLACEMENT_IGNORES_FREE_SPACE(
+        CLUSTER + "leadership/SnapshotFit",
+        "return BESIDE;",
+        "return replicaBytes > copyBytes / 2 ? INSTEAD : BESIDE;",
+        "replaced although it can catch up",
+        1),
+    NO_LOG_FOR_AN_ABSENT_REPLICA(
+        POSITIONS,
+        ": Math.max(firstIndex, firstCheapIndex)",
+        ": Long.MAX_VALUE",
+        "a short absence costs a snapshot",
+        1),
+    NEW_LEADER_DROPS_THE_LOG(
+        POSITIONS,
+        "first = Math.min(first, firstCheapIndex);",
+        "",
+        "a short absence costs a snapshot",
+        1),
     BOOTSTRAP_IGNORES_LATER_MEMBERS(
-        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs", 5),
+        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs", 12),
     SPLIT_DURING_A_MOVE(
         CLUSTER + "split/SplitController",
         ".equals(Set.copyOf(placement))",
         ".containsAll(placement)",
         "a shard splits while it moves",
-        13),
+        25),
     FINALIZATION_BY_ONE_MEMBER(
-        CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member", 1),
+        CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member", 3),
     CLOCK_JUMP_IS_ADOPTED(
         CLUSTER + "clock/ClusterTime",
         "step <= SMALL_STEP.toMillis()",
@@ -120,7 +145,7 @@ final class PlantedBugsTest {
         "&& keepsUp",
         "&& false",
         "does not converge",
-        1),
+        2),
     NO_WAIT_FOR_WORKERS(
         DISPATCH + "Sessions",
         "return awaited.isEmpty();",

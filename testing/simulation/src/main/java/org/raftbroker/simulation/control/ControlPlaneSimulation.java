@@ -60,6 +60,7 @@ public final class ControlPlaneSimulation {
     SLOW_DISK,
     FULL_DISK,
     SMALL_DISK,
+    HALF_FULL_DISK,
     CORRUPTION,
     WRITE_FAILURE,
     CLOCK_JUMP,
@@ -81,10 +82,11 @@ public final class ControlPlaneSimulation {
     this.health = new HealthChecker(cluster);
   }
 
-  /** Returns all events that can be injected, and all local actions of a replica. */
+  /** Returns all events that can be injected, all local actions and all catch-up paths. */
   public static List<Enum<?>> paths() {
-    return Stream.<Enum<?>>concat(
-            Stream.of(Event.values()), Stream.of(ReplicaAction.Local.values()))
+    return Stream.<Enum<?>[]>of(
+            Event.values(), ReplicaAction.Local.values(), ModelLog.Path.values())
+        .<Enum<?>>flatMap(Stream::of)
         .toList();
   }
 
@@ -103,14 +105,15 @@ public final class ControlPlaneSimulation {
       inject(world.anyOf(events), world.anyOf(cluster.nodes));
     }
     world.run(MAX_FAULT);
-    cluster.nodes.forEach(node -> node.freeBytes = ModelNode.AMPLE_BYTES);
+    cluster.nodes.forEach(node -> node.diskBytes = ModelNode.AMPLE_BYTES);
     cluster.nodes.stream()
         .filter(node -> node.supportedLevel < FeatureLevel.supported())
         .forEach(this::upgrade);
-    if (!world.runUntil(MAX_FAULT, this::hasConverged)
-        && mayNeedRecovery
-        && (hasLostQuorum() || cluster.groups.isEmpty())) {
-      cluster.recover();
+    if (!world.runUntil(MAX_FAULT, this::hasConverged)) {
+      repeat(MAX_FAULT, () -> cluster.groups.forEach(this::enlargeIndispensableDisks));
+      if (mayNeedRecovery && (hasLostQuorum() || cluster.groups.isEmpty())) {
+        cluster.recover();
+      }
     }
     boolean converges = world.runUntil(CONVERGENCE_TIMEOUT, this::hasConverged);
     Violation.unless(
@@ -119,6 +122,18 @@ public final class ControlPlaneSimulation {
         cluster.pendingWork(),
         health.problems,
         cluster.map.placements());
+  }
+
+  /** Only an operator can help a replica that lacks room while the quorum depends on it. */
+  private void enlargeIndispensableDisks(ModelGroup group) {
+    if (!group.hasQuorum(one -> one.state == ReplicaState.VOTER && !one.lacksRoom())) {
+      for (ModelNode node : cluster.nodes) {
+        if (group.isVoter(node.id) && node.replica(group.shard).lacksRoom()) {
+          world.trace(node.id, "gets a larger disk");
+          node.isHalfFull = false;
+        }
+      }
+    }
   }
 
   private void repeat(Duration period, Runnable task) {
@@ -184,8 +199,11 @@ public final class ControlPlaneSimulation {
               () -> node.diskMillis = world.chance(0.5) ? 500 : ModelNode.STALL_MILLIS,
               () -> node.diskMillis = 0);
       case FULL_DISK ->
-          temporarily(() -> node.freeBytes = 0, () -> node.freeBytes = ModelNode.AMPLE_BYTES);
-      case SMALL_DISK -> node.freeBytes = ModelReplica.BYTES / 2;
+          temporarily(
+              () -> node.diskBytes = node.usedBytes(),
+              () -> node.diskBytes = ModelNode.AMPLE_BYTES);
+      case SMALL_DISK -> node.diskBytes = node.usedBytes() + ModelReplica.BYTES / 2;
+      case HALF_FULL_DISK -> node.isHalfFull = true;
       case CORRUPTION -> corrupt(node.replica(shard));
       case WRITE_FAILURE -> node.replica(shard).fail();
       case CLOCK_JUMP -> jumpClocks(world.chance(0.5) ? List.of(node) : cluster.nodes);

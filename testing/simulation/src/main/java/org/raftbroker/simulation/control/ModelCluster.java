@@ -35,6 +35,11 @@ final class ModelCluster {
   final Set<String> scaledAway = new TreeSet<>();
   final ModelNetwork network;
   final int entriesPerTick;
+
+  /** The number of log entries that cost as much to send as a snapshot. */
+  final long entriesPerCopy;
+
+  final long downloadBytesPerTick;
   private final int zones;
   private final ClusterMap initialMap;
   private String id = "";
@@ -51,6 +56,8 @@ final class ModelCluster {
     this.world = world;
     this.network = new ModelNetwork(this);
     this.entriesPerTick = world.anyOf(List.of(1, 10, 60));
+    this.entriesPerCopy = entriesPerTick * world.anyOf(List.of(5L, 20L, 200L));
+    this.downloadBytesPerTick = ModelReplica.BYTES / world.anyOf(List.of(1, 4, 25));
     this.zones = 1 + world.random.nextInt(3);
     int level = FeatureLevel.supported() - world.random.nextInt(2);
     initialMembers.forEach(member -> addNode(level));
@@ -221,6 +228,8 @@ final class ModelCluster {
             || (!isLeftOver
                 && replica.state != (isPlaced ? ReplicaState.VOTER : ReplicaState.ABSENT))) {
           work.add(replica + " is " + replica.state + " with voters " + group.nextVoters);
+        } else if (isPlaced && replica.log.needsSnapshot()) {
+          work.add(replica + " needs a snapshot");
         }
       }
     }

@@ -6,13 +6,14 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.simulation.Violation;
 import org.raftbroker.simulation.World;
 
 /**
- * A model of a shard's Raft group, with learners and joint consensus. A log is just its last index,
- * and entries are appended only when they can be committed.
+ * A model of a shard's Raft group, with learners and joint consensus. A log is just a range of
+ * indexes, and entries are appended only when they can be committed.
  */
 final class ModelGroup {
   /** Like Ratis, the model promotes a learner that is this close to the leader. */
@@ -31,7 +32,14 @@ final class ModelGroup {
   List<String> nextVoters;
 
   @Nullable ModelReplica leader;
+  long term;
   long committedIndex;
+
+  /** The last entry that was committed before the current term. */
+  long electedIndex;
+
+  /** The index before which a leader has lacked entries because of a full disk or a snapshot. */
+  long gapIndex;
 
   /** What a leader that was deposed before the last membership change would report. */
   @Nullable RaftMembership outdated;
@@ -97,10 +105,16 @@ final class ModelGroup {
     }
     List<ModelReplica> connected = connected();
     long previous = committedIndex;
+    ModelLog leaderLog = leader.log;
+    ShardHealth health = leader.shardHealth();
+    leader.followers().forEach(follower -> follower.log.poll(leaderLog, health));
     connected.forEach(replica -> replica.receive(previous));
     if (hasQuorum(
         replica ->
-            isConnected(replica) && replica.lastIndex == previous && !replica.node.isStalled())) {
+            isConnected(replica)
+                && replica.lastIndex == previous
+                && replica.log.acceptsEntries()
+                && !replica.node.isStalled())) {
       committedIndex += 1 + world.random.nextInt(cluster.entriesPerTick);
       connected.stream()
           .filter(replica -> replica.lastIndex == previous)
@@ -140,6 +154,8 @@ final class ModelGroup {
   void setLeader(@Nullable ModelReplica next) {
     world.trace("shard", shard, "leader", String.valueOf(next));
     leader = next;
+    term++;
+    electedIndex = committedIndex;
     learner = null;
     forgotten.clear();
   }

@@ -32,6 +32,7 @@ import org.raftbroker.simulation.World;
  */
 final class ModelNode {
   static final long AMPLE_BYTES = 1_000_000;
+  static final long RESERVE_BYTES = 100;
   static final long STALL_MILLIS = 5_000;
   private static final Duration FINALIZE_AFTER = Duration.ofSeconds(30);
 
@@ -50,7 +51,11 @@ final class ModelNode {
   /** The nodes to which this node cannot connect, although they can connect to it. */
   final Set<ModelNode> blocked = new HashSet<>();
 
-  long freeBytes = AMPLE_BYTES;
+  long diskBytes = AMPLE_BYTES;
+
+  /** Whether the disk has room for each of its replicas, but not for a second copy of one. */
+  boolean isHalfFull;
+
   long diskMillis;
   long clockErrorMillis;
   int supportedLevel;
@@ -109,6 +114,27 @@ final class ModelNode {
 
   boolean leadsMap() {
     return isRegistered && replica(0).leads();
+  }
+
+  long usedBytes() {
+    long bytes = 0;
+    for (ModelReplica replica : replicas) {
+      bytes += replica.usedBytes();
+    }
+    return bytes;
+  }
+
+  long freeBytes() {
+    long totalBytes = diskBytes;
+    if (isHalfFull) {
+      long held = replicas().stream().filter(one -> one.state != ReplicaState.ABSENT).count();
+      totalBytes = Math.min(totalBytes, held * ModelReplica.BYTES + ModelReplica.BYTES / 2);
+    }
+    return Math.max(0, totalBytes - usedBytes());
+  }
+
+  boolean isLow() {
+    return freeBytes() < RESERVE_BYTES;
   }
 
   boolean isStalled() {
@@ -185,6 +211,7 @@ final class ModelNode {
             }
           }
         });
+    replicas().forEach(replica -> replica.log.purge());
     replicas().forEach(ModelReplica::checkLeadership);
     if (leadsMap() && world.chance(0.25)) {
       cluster.changeMap(latest -> upgrade(latest.withShards(cluster.layout())));

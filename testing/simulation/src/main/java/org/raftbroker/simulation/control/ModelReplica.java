@@ -16,6 +16,7 @@ import org.raftbroker.cluster.health.ObservedShard;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.leadership.ShardHealth;
+import org.raftbroker.cluster.leadership.SnapshotFit;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.RaftMembership;
@@ -37,7 +38,6 @@ import org.raftbroker.time.BackgroundTasks;
  */
 final class ModelReplica implements ControlledReplica, Voters {
   static final long BYTES = 1_000;
-  private static final long RESERVE_BYTES = 100;
   private static final long CATCH_UP_ENTRIES_PER_TICK = 400;
 
   /** How long a request for leadership may outlast the last successful call to the leader. */
@@ -46,6 +46,7 @@ final class ModelReplica implements ControlledReplica, Voters {
   private static final long MIN_BACKOFF_MILLIS = 10_000;
 
   final ModelNode node;
+  final ModelLog log;
   private final int shard;
   private final World world;
 
@@ -98,6 +99,7 @@ final class ModelReplica implements ControlledReplica, Voters {
     this.node = node;
     this.shard = shard;
     this.world = node.cluster.world;
+    this.log = new ModelLog(this);
   }
 
   private Drivers drivers() {
@@ -113,21 +115,36 @@ final class ModelReplica implements ControlledReplica, Voters {
         : CompletableFuture.failedFuture(new IOException("no response"));
   }
 
-  private ModelGroup group() {
+  ModelGroup group() {
     return node.cluster.groups.get(shard);
   }
 
   void startAsVoter(long index) {
     state = ReplicaState.VOTER;
-    lastIndex = index;
-    appliedIndex = index;
+    install(index);
     isOnDisk = true;
     isRunning = true;
     isClaimed = true;
   }
 
+  /** Replaces the store and the log with a snapshot. */
+  void install(long index) {
+    lastIndex = index;
+    appliedIndex = index;
+    log.startAt(Math.max(0, index));
+  }
+
+  boolean hasData() {
+    return lastIndex >= 0;
+  }
+
+  long usedBytes() {
+    return (hasData() ? BYTES : 0) + log.downloadedBytes();
+  }
+
   void restartProcess() {
     drivers = null;
+    log.restartProcess();
     state = state == ReplicaState.FAILED ? ReplicaState.VOTER : state;
     isRunning = state == ReplicaState.VOTER;
     wantsToLead = false;
@@ -168,7 +185,9 @@ final class ModelReplica implements ControlledReplica, Voters {
       lastIndex = leaderIndex;
     }
     if (!node.isStalled()) {
-      lastIndex = Math.min(leaderIndex, lastIndex + CATCH_UP_ENTRIES_PER_TICK);
+      if (log.acceptsEntries()) {
+        lastIndex = Math.min(leaderIndex, lastIndex + CATCH_UP_ENTRIES_PER_TICK);
+      }
       appliedIndex = Math.min(lastIndex, appliedIndex + CATCH_UP_ENTRIES_PER_TICK / 2);
     }
     if (lastIndex == leaderIndex) {
@@ -273,7 +292,7 @@ final class ModelReplica implements ControlledReplica, Voters {
       check(!isVoter, "a voter loses its log");
     } else if (action == Local.START_LEARNER && !isOnDisk) {
       check(!isVoter, "an empty replica votes");
-      check(node.freeBytes >= BYTES, "a copy does not fit");
+      check(node.freeBytes() >= BYTES, "a copy does not fit");
     }
   }
 
@@ -281,6 +300,24 @@ final class ModelReplica implements ControlledReplica, Voters {
   public void retain(RaftMembership expected, List<String> kept) throws IOException {
     // A replica that is being rebuilt removes only itself, and has no usable copy.
     if (!state.isRebuilding()) {
+      checkRemoval(expected.voters(), kept);
+    }
+    node.cluster.reconcileDue();
+    if (!group().retain(expected, kept)) {
+      throw new IOException("the voters have changed");
+    }
+  }
+
+  private void checkRemoval(List<String> voters, List<String> kept) {
+    List<String> placement =
+        Objects.requireNonNull(node.mapToFollow()).safePlacement(shard, voters);
+    List<ModelReplica> replaced =
+        voters.stream()
+            .filter(id -> placement.contains(id) && !kept.contains(id))
+            .map(group()::replica)
+            .toList();
+    replaced.forEach(one -> one.checkReplacement(kept, voters.size() / 2 + 1));
+    if (replaced.isEmpty()) {
       check(
           kept.stream()
               .map(group()::replica)
@@ -290,10 +327,29 @@ final class ModelReplica implements ControlledReplica, Voters {
           kept.size() >= node.process.map.map().replicas(),
           "a shard drops below its replication factor");
     }
-    node.cluster.reconcileDue();
-    if (!group().retain(expected, kept)) {
-      throw new IOException("the voters have changed");
-    }
+  }
+
+  /** Checks the removal of this replica from the voters, although it is placed on its node. */
+  private void checkReplacement(List<String> kept, int majority) {
+    world.cover(ModelLog.Path.REPLICA_IS_REPLACED);
+    List<ModelReplica> copies =
+        kept.stream()
+            .map(group()::replica)
+            .filter(one -> one.state == ReplicaState.VOTER && one.lastIndex >= lastIndex)
+            .toList();
+    check(copies.size() >= majority, "a replica that a recovery may need is discarded");
+    check(
+        copies.stream().filter(one -> one.responds() && !one.log.needsSnapshot()).count()
+            >= majority,
+        "a replica is replaced without a healthy majority");
+    check(lacksRoom(), "a replica is replaced although it can catch up");
+    check(node.freeBytes() + usedBytes() >= BYTES, "a replica is replaced in vain");
+  }
+
+  /** Returns whether the replica needs a snapshot that would consume the disk's reserve. */
+  boolean lacksRoom() {
+    return log.needsSnapshot()
+        && node.freeBytes() + log.downloadedBytes() < BYTES + ModelNode.RESERVE_BYTES;
   }
 
   @Override
@@ -305,7 +361,8 @@ final class ModelReplica implements ControlledReplica, Voters {
 
   @Override
   public void promoteAt(long index, Duration timeout) {
-    if (appliedIndex >= index) {
+    // Ratis reports a leader as ready only after it has applied an entry of its own term.
+    if (appliedIndex >= index && (!leads() || appliedIndex > group().electedIndex)) {
       state = ReplicaState.VOTER;
     }
   }
@@ -371,23 +428,27 @@ final class ModelReplica implements ControlledReplica, Voters {
     isRunning = false;
     isOnDisk = false;
     knownVoters = List.of();
-    lastIndex = -1;
-    appliedIndex = -1;
+    install(-1);
   }
 
-  private Health health() {
+  Health health() {
     return new Health(
         0,
-        node.freeBytes,
-        RESERVE_BYTES,
-        node.freeBytes < RESERVE_BYTES,
+        node.freeBytes(),
+        ModelNode.RESERVE_BYTES,
+        node.isLow(),
         node.diskMillis,
         reachesLeader(),
         wantsToLead,
         state != ReplicaState.VOTER);
   }
 
-  private Stream<ModelReplica> followers() {
+  /** Returns this follower's health as its leader records it. */
+  private Health report() {
+    return log.needsSnapshot() ? health().catchingUp() : health();
+  }
+
+  Stream<ModelReplica> followers() {
     return leads() ? group().connected().stream().filter(other -> other != this) : Stream.empty();
   }
 
@@ -398,20 +459,22 @@ final class ModelReplica implements ControlledReplica, Voters {
 
   @Override
   public ObservedReplica observe() {
-    boolean isHeldBack = node.freeBytes < BYTES;
     return new ObservedReplica(
         state(),
         isOnDisk,
         isRunning,
         isRunning,
-        isHeldBack,
+        log.isHeldBack(),
         leads(),
         leaderlessMillis(),
         appliedIndex,
-        lastIndex,
+        lastIndex + log.downloadedBytes(),
         voterIds(),
         lagByFollower(),
-        List.of(),
+        followers()
+            .filter(other -> other.log.fit() == SnapshotFit.INSTEAD)
+            .map(other -> other.node.id)
+            .toList(),
         shardHealth());
   }
 
@@ -442,7 +505,7 @@ final class ModelReplica implements ControlledReplica, Voters {
     Map<String, Health> reports =
         followers()
             .filter(other -> voterIds().contains(other.node.id))
-            .collect(Collectors.toMap(other -> other.node.id, ModelReplica::health));
+            .collect(Collectors.toMap(other -> other.node.id, ModelReplica::report));
     return new ShardHealth(node.id, health(), node.diskMillis, reports, voterIds().size());
   }
 
