@@ -249,7 +249,7 @@ public final class ShardMaintenance implements AutoCloseable {
     int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isPresent()).count());
     long ofOthers =
         byShard.stream()
-            .filter(each -> each != parts)
+            .filter(each -> each.replica.number() != parts.replica.number())
             .mapToLong(each -> each.replica.retainedBytes())
             .sum();
     Disk disk = parts.replica.data.diskMonitor();
