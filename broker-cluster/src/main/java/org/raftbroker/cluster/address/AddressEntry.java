@@ -146,7 +146,7 @@ final class AddressEntry {
     } else if (verified != null && isCurrent(target)) {
       verified = responder;
       isDuplicate = otherAddress != null;
-    } else if (hasClusterId && !isConfirmed() && !target.grpc().equals(duplicate(nanos))) {
+    } else if (hasClusterId && !isConfirmed() && !isImpostor(responder, nanos)) {
       verified = responder;
       otherAddress = null;
     }
@@ -154,6 +154,12 @@ final class AddressEntry {
       reachability = Reachability.REACHABLE;
       error = "";
     }
+  }
+
+  /** Without a cluster map, it is unknown which of two different disks is the member's. */
+  private boolean isImpostor(Member responder, long nanos) {
+    return responder.grpc().equals(duplicate(nanos))
+        && (!expectedDisk.isEmpty() || responder.disk().equals(current().disk()));
   }
 
   void failed(Member target, String why, long nanos) {

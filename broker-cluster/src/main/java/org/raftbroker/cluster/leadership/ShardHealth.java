@@ -129,9 +129,10 @@ public record ShardHealth(
         .reduce(leader.localCopyBytes(), Math::min);
   }
 
+  /** A follower that is catching up does not count, because it cannot acknowledge new entries. */
   private boolean isMajority(Predicate<Health> counts) {
-    return Stream.concat(Stream.of(leader), followers.values().stream()).filter(counts).count()
-        >= majority();
+    Stream<Health> committing = followers.values().stream().filter(one -> !one.isCatchingUp());
+    return Stream.concat(Stream.of(leader), committing).filter(counts).count() >= majority();
   }
 
   private int majority() {

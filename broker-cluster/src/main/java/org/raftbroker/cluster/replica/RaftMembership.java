@@ -7,11 +7,17 @@ import java.util.List;
  *
  * @param isChanging whether a membership change is in progress; {@code voters} is then the new
  *     configuration
+ * @param learners the members that the leader is copying the shard to; at most one at a time
  * @param committedIndex the commit index at the time of the report
  */
 public record RaftMembership(
-    String leaderId, List<String> voters, boolean isChanging, long committedIndex) {
+    String leaderId,
+    List<String> voters,
+    boolean isChanging,
+    List<String> learners,
+    long committedIndex) {
   public RaftMembership {
     voters = List.copyOf(voters);
+    learners = List.copyOf(learners);
   }
 }

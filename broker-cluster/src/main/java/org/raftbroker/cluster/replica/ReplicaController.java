@@ -45,11 +45,19 @@ public final class ReplicaController {
   /** The number of decisions for which a surplus leader waits for the preferred leader. */
   private static final int HAND_OVER_DELAY = 15;
 
+  /**
+   * The number of decisions for which a leader may ignore a new voter. Outlasts its first
+   * heartbeat.
+   */
+  private static final int MAX_IGNORED_DECISIONS = 3;
+
   private final String selfId;
   private final ProgressDeadline deadline;
   private ReplicaAction previous = Local.WAIT;
   private int failedDecisions;
   private int handOverDecisions;
+  private int ignoredDecisions;
+  private boolean isQueued;
   private long highestAppliedIndex = -1;
 
   /**
@@ -96,6 +104,12 @@ public final class ReplicaController {
 
   /** Returns the next action. */
   public ReplicaAction decide(Observation seen) {
+    RaftMembership group = seen.group;
+    ignoredDecisions =
+        group != null && isLeaderless(seen.replica) && previous instanceof CatchUp
+            ? ignoredDecisions + 1
+            : 0;
+    isQueued = group != null && !group.learners().isEmpty() && !group.learners().contains(selfId);
     previous =
         switch (seen.replica.state()) {
           case PENDING -> Local.WAIT;
@@ -172,7 +186,7 @@ public final class ReplicaController {
       return replica.isOnDisk() ? Local.START_LEARNER : Local.START_OVER;
     }
     // Ratis also promotes a learner whose log sender has died. Rejoining creates a new sender.
-    return previous instanceof CatchUp && isLeaderless(replica)
+    return ignoredDecisions >= MAX_IGNORED_DECISIONS
         ? Local.START_OVER
         : new CatchUp(group.committedIndex());
   }
@@ -285,6 +299,10 @@ public final class ReplicaController {
     if (previous instanceof Blocked blocked) {
       deadline.reset();
       throw new TimeoutException(blocked.reason());
+    } else if (replica.state().isRebuilding() && isQueued) {
+      deadline
+          .reset(); // a leader adds one replica at a time, and the other learner reports its own
+      // stall
     } else if (replica.state().isRebuilding()) {
       if (replica.appliedIndex() > highestAppliedIndex) {
         highestAppliedIndex = replica.appliedIndex();

@@ -94,6 +94,22 @@ final class AddressBookTest {
     assertThat(book.duplicates()).isEmpty();
   }
 
+  /** Regression test: a node that had first met a replaced disk never accepted the member. */
+  @Test
+  void nodeWithoutAMapAdoptsAnotherDiskOnceTheFirstIsUnreachable() {
+    Member replacement = MOVED.withDisk("next");
+    book.responded(OLD, OLD, true);
+    book.announced(replacement);
+    book.responded(OLD, OLD, true);
+
+    book.failed(OLD, "timeout");
+    nanos += Duration.ofSeconds(3).toNanos();
+    book.failed(OLD, "timeout");
+    book.responded(replacement, replacement, true);
+
+    assertThat(book.peers()).containsExactly(replacement);
+  }
+
   @Test
   void adoptsANewNameAlthoughTheOldNameStillWorks() {
     book.responded(OLD, OLD, true);

@@ -102,6 +102,15 @@ final class ShardHealthTest {
     assertThat(of(HEALTHY, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
   }
 
+  /** Regression test: a follower that needed a snapshot counted towards the majority. */
+  @Test
+  void followerThatIsCatchingUpCannotStandInForAFullOne() {
+    ShardHealth shard = of(HEALTHY, NEARLY_FULL, HEALTHY.catchingUp());
+
+    assertThat(shard.holdsBack("n2")).isFalse();
+    assertThat(shard.diskFull()).isPresent();
+  }
+
   /** Regression test: only the leader's disk counted, so a smaller follower filled up. */
   @Test
   void smallestDiskLimitsLocalCopies() {

@@ -1,11 +1,15 @@
 package org.raftbroker.cluster.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -24,7 +28,8 @@ final class ReplicaControllerTest {
 
   private final Map<String, Health> followers =
       new HashMap<>(Map.of("n2", HEALTHY, "n3", HEALTHY, "n4", HEALTHY));
-  private final ReplicaController controller = new ReplicaController("n1", () -> 0);
+  private long nanos;
+  private final ReplicaController controller = new ReplicaController("n1", () -> nanos);
 
   @Test
   void surplusVotersStayWhileReplicationToARemainingVoterIsPaused() {
@@ -68,7 +73,8 @@ final class ReplicaControllerTest {
   })
   void followerGivesUpItsDataOnlyAfterLeavingTheVoters(
       ReplicaState state, String placement, String voters, long committedIndex, String action) {
-    var group = new RaftMembership("n2", List.of(voters.split(" ")), false, committedIndex);
+    var group =
+        new RaftMembership("n2", List.of(voters.split(" ")), false, List.of(), committedIndex);
 
     assertThat(react(running(state, false, 0), placement, null)).isEqualTo(Local.WAIT);
     assertThat(react(running(state, false, 0), placement, group)).asString().startsWith(action);
@@ -84,7 +90,7 @@ final class ReplicaControllerTest {
   })
   void onlyAnIntactConfirmedLeaderWithCaughtUpVotersDropsAVoter(
       ReplicaState state, long lag, String leader, String voters, String action) {
-    var group = new RaftMembership(leader, List.of(voters.split(" ")), false, 9);
+    var group = new RaftMembership(leader, List.of(voters.split(" ")), false, List.of(), 9);
 
     assertThat(react(running(state, true, lag), "n1 n2", group)).asString().startsWith(action);
   }
@@ -92,7 +98,7 @@ final class ReplicaControllerTest {
   @Test
   void leaderRemovesAFollowerWithoutRoomFromTheVoters() {
     ObservedReplica leader = leaderWithoutRoomOnN3("n1 n2 n3", 0);
-    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+    var group = new RaftMembership("n1", leader.voterIds(), false, List.of(), 9);
 
     assertThat(controller.needsGroup(leader, leader.voterIds())).isTrue();
     assertThat(react(leader, "n1 n2 n3", null)).isEqualTo(Local.WAIT);
@@ -112,7 +118,7 @@ final class ReplicaControllerTest {
   void followerWithoutRoomStaysUnlessTheOtherVotersAreAHealthyMajority(
       String voters, long lagOfN2, String action) {
     ObservedReplica leader = leaderWithoutRoomOnN3(voters, lagOfN2);
-    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+    var group = new RaftMembership("n1", leader.voterIds(), false, List.of(), 9);
 
     assertThat(react(leader, voters, group)).asString().startsWith(action);
   }
@@ -121,7 +127,7 @@ final class ReplicaControllerTest {
   void followerWithoutRoomStaysWhileAnotherVoterIsRebuilt() {
     followers.put("n2", HEALTHY.catchingUp());
     ObservedReplica leader = leaderWithoutRoomOnN3("n1 n2 n3", 0);
-    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+    var group = new RaftMembership("n1", leader.voterIds(), false, List.of(), 9);
 
     assertThat(react(leader, "n1 n2 n3", group)).isEqualTo(Local.WAIT);
   }
@@ -129,7 +135,7 @@ final class ReplicaControllerTest {
   @ParameterizedTest
   @CsvSource({"n2, n1 n2 n3", "n1, n1 n3", "n1, n1 n3 n4"})
   void deposedOrOutdatedLeaderReplacesNoFollower(String leaderId, String voters) {
-    var group = new RaftMembership(leaderId, List.of(voters.split(" ")), false, 9);
+    var group = new RaftMembership(leaderId, List.of(voters.split(" ")), false, List.of(), 9);
 
     assertThat(react(leaderWithoutRoomOnN3("n1 n2 n3", 0), "n1 n2 n3", group))
         .isEqualTo(Local.WAIT);
@@ -139,7 +145,7 @@ final class ReplicaControllerTest {
   @CsvSource({"n1 n2 n3, n1 n2 n4", "n1 n2, n1 n2 n3"})
   void onlyAPlacedVoterIsReplaced(String voters, String placement) {
     ObservedReplica leader = leaderWithoutRoomOnN3(voters, 0);
-    var group = new RaftMembership("n1", leader.voterIds(), false, 9);
+    var group = new RaftMembership("n1", leader.voterIds(), false, List.of(), 9);
 
     assertThat(react(leader, placement, group)).isEqualTo(Local.WAIT);
   }
@@ -161,6 +167,71 @@ final class ReplicaControllerTest {
         Map.of("n2", lagOfN2, "n3", 5L, "n4", 0L),
         List.of("n3"),
         new ShardHealth("n1", HEALTHY, 0, followers, voters.size()));
+  }
+
+  /** Regression test: a learner that waited for another learner's copy reported a stall. */
+  @Test
+  void learnerReportsAStallOnlyWhenItIsItsTurn() throws TimeoutException {
+    waitAsLearner("n4", 9);
+    waitAsLearner("n4", 9);
+    waitAsLearner("n1", 9);
+
+    assertThatThrownBy(() -> waitAsLearner("n1", 9)).hasMessageContaining("not catching up");
+  }
+
+  @Test
+  void learnerThatAppliesEntriesMakesProgressAlthoughItsFilesDoNotGrow() {
+    assertThatCode(
+            () -> {
+              for (long index = 9; index < 12; index++) {
+                waitAsLearner("n1", index);
+              }
+            })
+        .doesNotThrowAnyException();
+  }
+
+  /**
+   * Regression test: a voter left a group that needed it, because it had just elected the leader.
+   */
+  @Test
+  void newVoterStartsOverOnlyIfTheLeaderKeepsIgnoringIt() {
+    var group = new RaftMembership("n2", List.of("n1", "n2", "n3"), false, List.of(), 12);
+    ObservedReplica ignored = learner(60_000, 9);
+
+    assertThat(
+            Stream.generate(() -> react(ignored, "n1 n2 n3", group))
+                .limit(4)
+                .map(Local.START_OVER::equals))
+        .containsExactly(false, false, false, true);
+  }
+
+  private void waitAsLearner(String copiedTo, long appliedIndex) throws TimeoutException {
+    nanos += TimeUnit.MINUTES.toNanos(1);
+    ObservedReplica replica = learner(0, appliedIndex);
+    var unused =
+        react(
+            replica,
+            "n1 n2 n4",
+            new RaftMembership("n2", List.of("n2", "n3"), false, List.of(copiedTo), 99));
+    controller.checkProgress(replica, List.of("n1", "n2", "n4"));
+  }
+
+  private static ObservedReplica learner(long leaderlessMillis, long appliedIndex) {
+    var health = new ShardHealth("n1", HEALTHY, 0, Map.of(), 1);
+    return new ObservedReplica(
+        ReplicaState.LEARNER,
+        true,
+        true,
+        true,
+        false,
+        false,
+        leaderlessMillis,
+        appliedIndex,
+        0,
+        List.of(),
+        Map.of(),
+        List.of(),
+        health);
   }
 
   /** Returns a replica that has applied entry 9. */
@@ -211,7 +282,7 @@ final class ReplicaControllerTest {
         new ReplicaController.Observation(
             failed,
             List.of("n2", "n3", "n4"),
-            new RaftMembership("n2", voters, false, 0),
+            new RaftMembership("n2", voters, false, List.of(), 0),
             OptionalLong.empty());
     return Stream.generate(() -> controller.decide(seen)).limit(10);
   }
@@ -239,7 +310,7 @@ final class ReplicaControllerTest {
             lags,
             List.of(),
             health);
-    var group = new RaftMembership("n1", voters, false, 0);
+    var group = new RaftMembership("n1", voters, false, List.of(), 0);
     return controller.decide(
         new ReplicaController.Observation(leader, placement, group, OptionalLong.empty()));
   }

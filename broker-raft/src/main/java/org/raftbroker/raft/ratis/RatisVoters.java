@@ -79,10 +79,15 @@ record RatisVoters(
     List<RaftPeer> voters = ProtoUtils.toRaftPeers(info.getConf().getPeersList());
     calls.addVoters(voters);
     lastLeader.set(leader.toString());
+    List<String> voterIds = voters.stream().map(voter -> voter.getId().toString()).toList();
     return new RaftMembership(
         leader.toString(),
-        voters.stream().map(voter -> voter.getId().toString()).toList(),
+        voterIds,
         info.getConf().getOldPeersCount() > 0,
+        info.getRole().getLeaderInfo().getFollowerInfoList().stream()
+            .map(follower -> follower.getId().getId().toStringUtf8())
+            .filter(id -> !voterIds.contains(id))
+            .toList(),
         info.getCommitInfosList().stream()
             .filter(of -> of.getServer().getId().equals(leader.toByteString()))
             .mapToLong(CommitInfoProto::getCommitIndex)

@@ -89,7 +89,11 @@ final class ModelGroup {
     return leader == null
         ? null
         : new RaftMembership(
-            leader.node.id, nextVoters, !voters.equals(nextVoters), committedIndex);
+            leader.node.id,
+            nextVoters,
+            !voters.equals(nextVoters),
+            Stream.ofNullable(learner).toList(),
+            committedIndex);
   }
 
   void tick() {
