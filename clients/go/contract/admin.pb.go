@@ -216,6 +216,57 @@ func (Replica_Role) EnumDescriptor() ([]byte, []int) {
 	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7, 0}
 }
 
+type CatchUp_Kind int32
+
+const (
+	CatchUp_KIND_UNSPECIFIED CatchUp_Kind = 0
+	// The replica receives the log entries that it missed.
+	CatchUp_LOG CatchUp_Kind = 1
+	// The replica receives a copy of the whole store, which the log entries then follow.
+	CatchUp_SNAPSHOT CatchUp_Kind = 2
+)
+
+// Enum value maps for CatchUp_Kind.
+var (
+	CatchUp_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "LOG",
+		2: "SNAPSHOT",
+	}
+	CatchUp_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"LOG":              1,
+		"SNAPSHOT":         2,
+	}
+)
+
+func (x CatchUp_Kind) Enum() *CatchUp_Kind {
+	p := new(CatchUp_Kind)
+	*p = x
+	return p
+}
+
+func (x CatchUp_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CatchUp_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_raftbroker_admin_proto_enumTypes[3].Descriptor()
+}
+
+func (CatchUp_Kind) Type() protoreflect.EnumType {
+	return &file_raftbroker_admin_proto_enumTypes[3]
+}
+
+func (x CatchUp_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CatchUp_Kind.Descriptor instead.
+func (CatchUp_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8, 0}
+}
+
 type ClusterMember_State int32
 
 const (
@@ -254,11 +305,11 @@ func (x ClusterMember_State) String() string {
 }
 
 func (ClusterMember_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftbroker_admin_proto_enumTypes[3].Descriptor()
+	return file_raftbroker_admin_proto_enumTypes[4].Descriptor()
 }
 
 func (ClusterMember_State) Type() protoreflect.EnumType {
-	return &file_raftbroker_admin_proto_enumTypes[3]
+	return &file_raftbroker_admin_proto_enumTypes[4]
 }
 
 func (x ClusterMember_State) Number() protoreflect.EnumNumber {
@@ -267,7 +318,7 @@ func (x ClusterMember_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClusterMember_State.Descriptor instead.
 func (ClusterMember_State) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14, 0}
 }
 
 type DescribeNodeRequest struct {
@@ -844,7 +895,9 @@ type Replica struct {
 	// True after a split, until the replica has deleted the subjects that now belong to the other shard.
 	Pruning bool `protobuf:"varint,14,opt,name=pruning,proto3" json:"pruning,omitempty"`
 	// The member IDs of the voters that this replica knows. Empty if the node is older than release 1.3.
-	Voters        []string `protobuf:"bytes,15,rep,name=voters,proto3" json:"voters,omitempty"`
+	Voters []string `protobuf:"bytes,15,rep,name=voters,proto3" json:"voters,omitempty"`
+	// Set while the replica is receiving data that it missed.
+	CatchUp       *CatchUp `protobuf:"bytes,16,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -984,6 +1037,93 @@ func (x *Replica) GetVoters() []string {
 	return nil
 }
 
+func (x *Replica) GetCatchUp() *CatchUp {
+	if x != nil {
+		return x.CatchUp
+	}
+	return nil
+}
+
+// The progress of a replica that is catching up with its leader.
+type CatchUp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          CatchUp_Kind           `protobuf:"varint,1,opt,name=kind,proto3,enum=broker.admin.CatchUp_Kind" json:"kind,omitempty"`
+	ReceivedBytes int64                  `protobuf:"varint,2,opt,name=received_bytes,json=receivedBytes,proto3" json:"received_bytes,omitempty"`
+	// An estimate, which grows while clients publish.
+	RemainingBytes int64 `protobuf:"varint,3,opt,name=remaining_bytes,json=remainingBytes,proto3" json:"remaining_bytes,omitempty"`
+	// The receive rate over the last 10 to 20 seconds.
+	BytesPerSecond int64 `protobuf:"varint,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
+	// The estimated time until the replica has caught up; -1 if it is not gaining on the leader.
+	RemainingSeconds int64 `protobuf:"varint,5,opt,name=remaining_seconds,json=remainingSeconds,proto3" json:"remaining_seconds,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *CatchUp) Reset() {
+	*x = CatchUp{}
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CatchUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CatchUp) ProtoMessage() {}
+
+func (x *CatchUp) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CatchUp.ProtoReflect.Descriptor instead.
+func (*CatchUp) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CatchUp) GetKind() CatchUp_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return CatchUp_KIND_UNSPECIFIED
+}
+
+func (x *CatchUp) GetReceivedBytes() int64 {
+	if x != nil {
+		return x.ReceivedBytes
+	}
+	return 0
+}
+
+func (x *CatchUp) GetRemainingBytes() int64 {
+	if x != nil {
+		return x.RemainingBytes
+	}
+	return 0
+}
+
+func (x *CatchUp) GetBytesPerSecond() int64 {
+	if x != nil {
+		return x.BytesPerSecond
+	}
+	return 0
+}
+
+func (x *CatchUp) GetRemainingSeconds() int64 {
+	if x != nil {
+		return x.RemainingSeconds
+	}
+	return 0
+}
+
 type ListSubscriptionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The maximum number of subscriptions to return: 1 to 1,000; 0 means 50.
@@ -994,7 +1134,7 @@ type ListSubscriptionsRequest struct {
 
 func (x *ListSubscriptionsRequest) Reset() {
 	*x = ListSubscriptionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1146,7 @@ func (x *ListSubscriptionsRequest) String() string {
 func (*ListSubscriptionsRequest) ProtoMessage() {}
 
 func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1159,7 @@ func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListSubscriptionsRequest) GetLimit() int32 {
@@ -1041,7 +1181,7 @@ type ListSubscriptionsResponse struct {
 
 func (x *ListSubscriptionsResponse) Reset() {
 	*x = ListSubscriptionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1193,7 @@ func (x *ListSubscriptionsResponse) String() string {
 func (*ListSubscriptionsResponse) ProtoMessage() {}
 
 func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1206,7 @@ func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListSubscriptionsResponse) GetSubscriptions() []*SubscriptionDescription {
@@ -1105,7 +1245,7 @@ type SubscriptionDescription struct {
 
 func (x *SubscriptionDescription) Reset() {
 	*x = SubscriptionDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1257,7 @@ func (x *SubscriptionDescription) String() string {
 func (*SubscriptionDescription) ProtoMessage() {}
 
 func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1270,7 @@ func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriptionDescription.ProtoReflect.Descriptor instead.
 func (*SubscriptionDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SubscriptionDescription) GetSubject() string {
@@ -1197,7 +1337,7 @@ type DescribeClusterRequest struct {
 
 func (x *DescribeClusterRequest) Reset() {
 	*x = DescribeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1209,7 +1349,7 @@ func (x *DescribeClusterRequest) String() string {
 func (*DescribeClusterRequest) ProtoMessage() {}
 
 func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1222,7 +1362,7 @@ func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterRequest.ProtoReflect.Descriptor instead.
 func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
 }
 
 type ClusterDescription struct {
@@ -1257,7 +1397,7 @@ type ClusterDescription struct {
 
 func (x *ClusterDescription) Reset() {
 	*x = ClusterDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1269,7 +1409,7 @@ func (x *ClusterDescription) String() string {
 func (*ClusterDescription) ProtoMessage() {}
 
 func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1282,7 +1422,7 @@ func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDescription.ProtoReflect.Descriptor instead.
 func (*ClusterDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClusterDescription) GetVersion() int64 {
@@ -1386,7 +1526,7 @@ type ClusterMember struct {
 
 func (x *ClusterMember) Reset() {
 	*x = ClusterMember{}
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1538,7 @@ func (x *ClusterMember) String() string {
 func (*ClusterMember) ProtoMessage() {}
 
 func (x *ClusterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1551,7 @@ func (x *ClusterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMember.ProtoReflect.Descriptor instead.
 func (*ClusterMember) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClusterMember) GetId() string {
@@ -1469,7 +1609,7 @@ type ShardPlacement struct {
 
 func (x *ShardPlacement) Reset() {
 	*x = ShardPlacement{}
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1481,7 +1621,7 @@ func (x *ShardPlacement) String() string {
 func (*ShardPlacement) ProtoMessage() {}
 
 func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1494,7 +1634,7 @@ func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardPlacement.ProtoReflect.Descriptor instead.
 func (*ShardPlacement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ShardPlacement) GetShard() int32 {
@@ -1538,7 +1678,7 @@ type ChangeClusterRequest struct {
 
 func (x *ChangeClusterRequest) Reset() {
 	*x = ChangeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1690,7 @@ func (x *ChangeClusterRequest) String() string {
 func (*ChangeClusterRequest) ProtoMessage() {}
 
 func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1703,7 @@ func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeClusterRequest.ProtoReflect.Descriptor instead.
 func (*ChangeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ChangeClusterRequest) GetChange() isChangeClusterRequest_Change {
@@ -1736,7 +1876,7 @@ type MoveReplica struct {
 
 func (x *MoveReplica) Reset() {
 	*x = MoveReplica{}
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1888,7 @@ func (x *MoveReplica) String() string {
 func (*MoveReplica) ProtoMessage() {}
 
 func (x *MoveReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1901,7 @@ func (x *MoveReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveReplica.ProtoReflect.Descriptor instead.
 func (*MoveReplica) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveReplica) GetShard() int32 {
@@ -1796,7 +1936,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1948,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +1961,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TransferLeadershipRequest) GetShard() int32 {
@@ -1847,7 +1987,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +1999,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +2012,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TransferLeadershipResponse) GetLeaderId() string {
@@ -1905,7 +2045,7 @@ type SubjectSettings struct {
 
 func (x *SubjectSettings) Reset() {
 	*x = SubjectSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2057,7 @@ func (x *SubjectSettings) String() string {
 func (*SubjectSettings) ProtoMessage() {}
 
 func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2070,7 @@ func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectSettings.ProtoReflect.Descriptor instead.
 func (*SubjectSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SubjectSettings) GetDefaultExpirationSeconds() int32 {
@@ -1997,7 +2137,7 @@ type SubjectDescription struct {
 
 func (x *SubjectDescription) Reset() {
 	*x = SubjectDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2149,7 @@ func (x *SubjectDescription) String() string {
 func (*SubjectDescription) ProtoMessage() {}
 
 func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2162,7 @@ func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectDescription.ProtoReflect.Descriptor instead.
 func (*SubjectDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SubjectDescription) GetSubject() string {
@@ -2119,7 +2259,7 @@ type CreateSubjectRequest struct {
 
 func (x *CreateSubjectRequest) Reset() {
 	*x = CreateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2131,7 +2271,7 @@ func (x *CreateSubjectRequest) String() string {
 func (*CreateSubjectRequest) ProtoMessage() {}
 
 func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2144,7 +2284,7 @@ func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*CreateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CreateSubjectRequest) GetSubject() string {
@@ -2177,7 +2317,7 @@ type ListSubjectsRequest struct {
 
 func (x *ListSubjectsRequest) Reset() {
 	*x = ListSubjectsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2189,7 +2329,7 @@ func (x *ListSubjectsRequest) String() string {
 func (*ListSubjectsRequest) ProtoMessage() {}
 
 func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2202,7 +2342,7 @@ func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubjectsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListSubjectsRequest) GetPrefix() string {
@@ -2247,7 +2387,7 @@ type ListSubjectsResponse struct {
 
 func (x *ListSubjectsResponse) Reset() {
 	*x = ListSubjectsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2259,7 +2399,7 @@ func (x *ListSubjectsResponse) String() string {
 func (*ListSubjectsResponse) ProtoMessage() {}
 
 func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2272,7 +2412,7 @@ func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubjectsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListSubjectsResponse) GetSubjects() []*SubjectDescription {
@@ -2305,7 +2445,7 @@ type DescribeSubjectRequest struct {
 
 func (x *DescribeSubjectRequest) Reset() {
 	*x = DescribeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2317,7 +2457,7 @@ func (x *DescribeSubjectRequest) String() string {
 func (*DescribeSubjectRequest) ProtoMessage() {}
 
 func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2330,7 +2470,7 @@ func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DescribeSubjectRequest) GetSubject() string {
@@ -2351,7 +2491,7 @@ type UpdateSubjectRequest struct {
 
 func (x *UpdateSubjectRequest) Reset() {
 	*x = UpdateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2503,7 @@ func (x *UpdateSubjectRequest) String() string {
 func (*UpdateSubjectRequest) ProtoMessage() {}
 
 func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2516,7 @@ func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UpdateSubjectRequest) GetSubject() string {
@@ -2404,7 +2544,7 @@ type PurgeSubjectRequest struct {
 
 func (x *PurgeSubjectRequest) Reset() {
 	*x = PurgeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2556,7 @@ func (x *PurgeSubjectRequest) String() string {
 func (*PurgeSubjectRequest) ProtoMessage() {}
 
 func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2429,7 +2569,7 @@ func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PurgeSubjectRequest) GetSubject() string {
@@ -2456,7 +2596,7 @@ type PurgeSubjectResponse struct {
 
 func (x *PurgeSubjectResponse) Reset() {
 	*x = PurgeSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2608,7 @@ func (x *PurgeSubjectResponse) String() string {
 func (*PurgeSubjectResponse) ProtoMessage() {}
 
 func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2621,7 @@ func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectResponse.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PurgeSubjectResponse) GetFirstId() int64 {
@@ -2500,7 +2640,7 @@ type DeleteSubjectRequest struct {
 
 func (x *DeleteSubjectRequest) Reset() {
 	*x = DeleteSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2512,7 +2652,7 @@ func (x *DeleteSubjectRequest) String() string {
 func (*DeleteSubjectRequest) ProtoMessage() {}
 
 func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2525,7 +2665,7 @@ func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteSubjectRequest) GetSubject() string {
@@ -2545,7 +2685,7 @@ type DeleteSubjectResponse struct {
 
 func (x *DeleteSubjectResponse) Reset() {
 	*x = DeleteSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2557,7 +2697,7 @@ func (x *DeleteSubjectResponse) String() string {
 func (*DeleteSubjectResponse) ProtoMessage() {}
 
 func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2570,7 +2710,7 @@ func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteSubjectResponse) GetNextId() int64 {
@@ -2615,7 +2755,7 @@ type GroupSettings struct {
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2767,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +2780,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupSettings) GetSubjects() []string {
@@ -2728,7 +2868,7 @@ type GroupStart struct {
 
 func (x *GroupStart) Reset() {
 	*x = GroupStart{}
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2880,7 @@ func (x *GroupStart) String() string {
 func (*GroupStart) ProtoMessage() {}
 
 func (x *GroupStart) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2893,7 @@ func (x *GroupStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStart.ProtoReflect.Descriptor instead.
 func (*GroupStart) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupStart) GetStart() isGroupStart_Start {
@@ -2865,7 +3005,7 @@ type GroupDescription struct {
 
 func (x *GroupDescription) Reset() {
 	*x = GroupDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2877,7 +3017,7 @@ func (x *GroupDescription) String() string {
 func (*GroupDescription) ProtoMessage() {}
 
 func (x *GroupDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2890,7 +3030,7 @@ func (x *GroupDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupDescription.ProtoReflect.Descriptor instead.
 func (*GroupDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupDescription) GetName() string {
@@ -3042,7 +3182,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3194,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3207,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListWorkersRequest) GetGroup() string {
@@ -3087,7 +3227,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3239,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3252,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*WorkerDescription {
@@ -3140,7 +3280,7 @@ type WorkerDescription struct {
 
 func (x *WorkerDescription) Reset() {
 	*x = WorkerDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3292,7 @@ func (x *WorkerDescription) String() string {
 func (*WorkerDescription) ProtoMessage() {}
 
 func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3165,7 +3305,7 @@ func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerDescription.ProtoReflect.Descriptor instead.
 func (*WorkerDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WorkerDescription) GetName() string {
@@ -3223,7 +3363,7 @@ type HeldMessage struct {
 
 func (x *HeldMessage) Reset() {
 	*x = HeldMessage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3375,7 @@ func (x *HeldMessage) String() string {
 func (*HeldMessage) ProtoMessage() {}
 
 func (x *HeldMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3388,7 @@ func (x *HeldMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldMessage.ProtoReflect.Descriptor instead.
 func (*HeldMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HeldMessage) GetSubject() string {
@@ -3292,7 +3432,7 @@ type ListRetriesRequest struct {
 
 func (x *ListRetriesRequest) Reset() {
 	*x = ListRetriesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3304,7 +3444,7 @@ func (x *ListRetriesRequest) String() string {
 func (*ListRetriesRequest) ProtoMessage() {}
 
 func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3317,7 +3457,7 @@ func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRetriesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListRetriesRequest) GetGroup() string {
@@ -3352,7 +3492,7 @@ type ListRetriesResponse struct {
 
 func (x *ListRetriesResponse) Reset() {
 	*x = ListRetriesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3504,7 @@ func (x *ListRetriesResponse) String() string {
 func (*ListRetriesResponse) ProtoMessage() {}
 
 func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3517,7 @@ func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesResponse.ProtoReflect.Descriptor instead.
 func (*ListRetriesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListRetriesResponse) GetRetries() []*Retry {
@@ -3410,7 +3550,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3562,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3575,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Retry) GetSubject() string {
@@ -3482,7 +3622,7 @@ type ListPositionsRequest struct {
 
 func (x *ListPositionsRequest) Reset() {
 	*x = ListPositionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3634,7 @@ func (x *ListPositionsRequest) String() string {
 func (*ListPositionsRequest) ProtoMessage() {}
 
 func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3647,7 @@ func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsRequest.ProtoReflect.Descriptor instead.
 func (*ListPositionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListPositionsRequest) GetSubject() string {
@@ -3526,7 +3666,7 @@ type ListPositionsResponse struct {
 
 func (x *ListPositionsResponse) Reset() {
 	*x = ListPositionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3678,7 @@ func (x *ListPositionsResponse) String() string {
 func (*ListPositionsResponse) ProtoMessage() {}
 
 func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3691,7 @@ func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsResponse.ProtoReflect.Descriptor instead.
 func (*ListPositionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListPositionsResponse) GetPositions() []*Position {
@@ -3578,7 +3718,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3730,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3743,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Position) GetGroup() string {
@@ -3656,7 +3796,7 @@ type RetentionPolicy struct {
 
 func (x *RetentionPolicy) Reset() {
 	*x = RetentionPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3668,7 +3808,7 @@ func (x *RetentionPolicy) String() string {
 func (*RetentionPolicy) ProtoMessage() {}
 
 func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3681,7 +3821,7 @@ func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPolicy.ProtoReflect.Descriptor instead.
 func (*RetentionPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RetentionPolicy) GetSubjects() string {
@@ -3725,7 +3865,7 @@ type SetRetentionRequest struct {
 
 func (x *SetRetentionRequest) Reset() {
 	*x = SetRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3737,7 +3877,7 @@ func (x *SetRetentionRequest) String() string {
 func (*SetRetentionRequest) ProtoMessage() {}
 
 func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3750,7 +3890,7 @@ func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionRequest.ProtoReflect.Descriptor instead.
 func (*SetRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetRetentionRequest) GetPolicy() *RetentionPolicy {
@@ -3784,7 +3924,7 @@ type SetRetentionResponse struct {
 
 func (x *SetRetentionResponse) Reset() {
 	*x = SetRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3796,7 +3936,7 @@ func (x *SetRetentionResponse) String() string {
 func (*SetRetentionResponse) ProtoMessage() {}
 
 func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3809,7 +3949,7 @@ func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionResponse.ProtoReflect.Descriptor instead.
 func (*SetRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetRetentionResponse) GetSubjects() int64 {
@@ -3855,7 +3995,7 @@ type ListRetentionRequest struct {
 
 func (x *ListRetentionRequest) Reset() {
 	*x = ListRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3867,7 +4007,7 @@ func (x *ListRetentionRequest) String() string {
 func (*ListRetentionRequest) ProtoMessage() {}
 
 func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3880,7 +4020,7 @@ func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ListRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
 }
 
 type ListRetentionResponse struct {
@@ -3895,7 +4035,7 @@ type ListRetentionResponse struct {
 
 func (x *ListRetentionResponse) Reset() {
 	*x = ListRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +4047,7 @@ func (x *ListRetentionResponse) String() string {
 func (*ListRetentionResponse) ProtoMessage() {}
 
 func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +4060,7 @@ func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ListRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListRetentionResponse) GetPolicies() []*RetentionPolicy {
@@ -3947,7 +4087,7 @@ type DeleteRetentionRequest struct {
 
 func (x *DeleteRetentionRequest) Reset() {
 	*x = DeleteRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3959,7 +4099,7 @@ func (x *DeleteRetentionRequest) String() string {
 func (*DeleteRetentionRequest) ProtoMessage() {}
 
 func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3972,7 +4112,7 @@ func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DeleteRetentionRequest) GetSubjects() string {
@@ -3990,7 +4130,7 @@ type DeleteRetentionResponse struct {
 
 func (x *DeleteRetentionResponse) Reset() {
 	*x = DeleteRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4002,7 +4142,7 @@ func (x *DeleteRetentionResponse) String() string {
 func (*DeleteRetentionResponse) ProtoMessage() {}
 
 func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4015,7 +4155,7 @@ func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
 }
 
 type ResumeRetentionRequest struct {
@@ -4026,7 +4166,7 @@ type ResumeRetentionRequest struct {
 
 func (x *ResumeRetentionRequest) Reset() {
 	*x = ResumeRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4178,7 @@ func (x *ResumeRetentionRequest) String() string {
 func (*ResumeRetentionRequest) ProtoMessage() {}
 
 func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4191,7 @@ func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
 }
 
 type ResumeRetentionResponse struct {
@@ -4062,7 +4202,7 @@ type ResumeRetentionResponse struct {
 
 func (x *ResumeRetentionResponse) Reset() {
 	*x = ResumeRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4074,7 +4214,7 @@ func (x *ResumeRetentionResponse) String() string {
 func (*ResumeRetentionResponse) ProtoMessage() {}
 
 func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4087,7 +4227,7 @@ func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
 }
 
 type CreateGroupRequest struct {
@@ -4103,7 +4243,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4255,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4268,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CreateGroupRequest) GetName() string {
@@ -4164,7 +4304,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4316,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4329,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListGroupsRequest) GetPageSize() int32 {
@@ -4217,7 +4357,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4229,7 +4369,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4242,7 +4382,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*GroupDescription {
@@ -4268,7 +4408,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4280,7 +4420,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4293,7 +4433,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -4314,7 +4454,7 @@ type UpdateGroupRequest struct {
 
 func (x *UpdateGroupRequest) Reset() {
 	*x = UpdateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4326,7 +4466,7 @@ func (x *UpdateGroupRequest) String() string {
 func (*UpdateGroupRequest) ProtoMessage() {}
 
 func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4339,7 +4479,7 @@ func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
 func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *UpdateGroupRequest) GetName() string {
@@ -4370,7 +4510,7 @@ type SeekGroupRequest struct {
 
 func (x *SeekGroupRequest) Reset() {
 	*x = SeekGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4382,7 +4522,7 @@ func (x *SeekGroupRequest) String() string {
 func (*SeekGroupRequest) ProtoMessage() {}
 
 func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4395,7 +4535,7 @@ func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekGroupRequest.ProtoReflect.Descriptor instead.
 func (*SeekGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SeekGroupRequest) GetName() string {
@@ -4459,7 +4599,7 @@ type SubjectId struct {
 
 func (x *SubjectId) Reset() {
 	*x = SubjectId{}
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4471,7 +4611,7 @@ func (x *SubjectId) String() string {
 func (*SubjectId) ProtoMessage() {}
 
 func (x *SubjectId) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4484,7 +4624,7 @@ func (x *SubjectId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectId.ProtoReflect.Descriptor instead.
 func (*SubjectId) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SubjectId) GetSubject() string {
@@ -4510,7 +4650,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4662,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4675,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -4553,7 +4693,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4565,7 +4705,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4578,7 +4718,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
 }
 
 // A message that a group has stopped retrying. A dead letter contains a copy of the message, which is unaffected by
@@ -4604,7 +4744,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4616,7 +4756,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4629,7 +4769,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DeadLetter) GetSubject() string {
@@ -4712,7 +4852,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4724,7 +4864,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4737,7 +4877,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListDeadLettersRequest) GetGroup() string {
@@ -4788,7 +4928,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4800,7 +4940,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4813,7 +4953,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListDeadLettersResponse) GetDeadLetters() []*DeadLetter {
@@ -4841,7 +4981,7 @@ type DeadLetterRequest struct {
 
 func (x *DeadLetterRequest) Reset() {
 	*x = DeadLetterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +4993,7 @@ func (x *DeadLetterRequest) String() string {
 func (*DeadLetterRequest) ProtoMessage() {}
 
 func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5006,7 @@ func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterRequest.ProtoReflect.Descriptor instead.
 func (*DeadLetterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DeadLetterRequest) GetGroup() string {
@@ -4900,7 +5040,7 @@ type ResendDeadLetterResponse struct {
 
 func (x *ResendDeadLetterResponse) Reset() {
 	*x = ResendDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4912,7 +5052,7 @@ func (x *ResendDeadLetterResponse) String() string {
 func (*ResendDeadLetterResponse) ProtoMessage() {}
 
 func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4925,7 +5065,7 @@ func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*ResendDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ResendDeadLetterResponse) GetId() int64 {
@@ -4943,7 +5083,7 @@ type DropDeadLetterResponse struct {
 
 func (x *DropDeadLetterResponse) Reset() {
 	*x = DropDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4955,7 +5095,7 @@ func (x *DropDeadLetterResponse) String() string {
 func (*DropDeadLetterResponse) ProtoMessage() {}
 
 func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4968,7 +5108,7 @@ func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*DropDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
 }
 
 // The cluster's API keys, permissions and tenant quotas. At most 512 KiB.
@@ -4983,7 +5123,7 @@ type AccessPolicy struct {
 
 func (x *AccessPolicy) Reset() {
 	*x = AccessPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5135,7 @@ func (x *AccessPolicy) String() string {
 func (*AccessPolicy) ProtoMessage() {}
 
 func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5148,7 @@ func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessPolicy.ProtoReflect.Descriptor instead.
 func (*AccessPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AccessPolicy) GetKeys() []*ApiKey {
@@ -5048,7 +5188,7 @@ type ApiKey struct {
 
 func (x *ApiKey) Reset() {
 	*x = ApiKey{}
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5200,7 @@ func (x *ApiKey) String() string {
 func (*ApiKey) ProtoMessage() {}
 
 func (x *ApiKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5213,7 @@ func (x *ApiKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApiKey.ProtoReflect.Descriptor instead.
 func (*ApiKey) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ApiKey) GetName() string {
@@ -5110,7 +5250,7 @@ type Permission struct {
 
 func (x *Permission) Reset() {
 	*x = Permission{}
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5122,7 +5262,7 @@ func (x *Permission) String() string {
 func (*Permission) ProtoMessage() {}
 
 func (x *Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5135,7 +5275,7 @@ func (x *Permission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Permission.ProtoReflect.Descriptor instead.
 func (*Permission) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Permission) GetPrincipal() string {
@@ -5182,7 +5322,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5194,7 +5334,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5207,7 +5347,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Tenant) GetName() string {
@@ -5267,7 +5407,7 @@ type DescribeAccessRequest struct {
 
 func (x *DescribeAccessRequest) Reset() {
 	*x = DescribeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5279,7 +5419,7 @@ func (x *DescribeAccessRequest) String() string {
 func (*DescribeAccessRequest) ProtoMessage() {}
 
 func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5292,7 +5432,7 @@ func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAccessRequest.ProtoReflect.Descriptor instead.
 func (*DescribeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
 }
 
 type ChangeAccessRequest struct {
@@ -5312,7 +5452,7 @@ type ChangeAccessRequest struct {
 
 func (x *ChangeAccessRequest) Reset() {
 	*x = ChangeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5324,7 +5464,7 @@ func (x *ChangeAccessRequest) String() string {
 func (*ChangeAccessRequest) ProtoMessage() {}
 
 func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5337,7 +5477,7 @@ func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ChangeAccessRequest) GetChange() isChangeAccessRequest_Change {
@@ -5455,7 +5595,7 @@ type ChangeAccessResponse struct {
 
 func (x *ChangeAccessResponse) Reset() {
 	*x = ChangeAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5467,7 +5607,7 @@ func (x *ChangeAccessResponse) String() string {
 func (*ChangeAccessResponse) ProtoMessage() {}
 
 func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5480,7 +5620,7 @@ func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ChangeAccessResponse) GetUnconfirmedMembers() []string {
@@ -5503,7 +5643,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5515,7 +5655,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5528,7 +5668,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CheckAccessRequest) GetAction() Action {
@@ -5564,7 +5704,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5576,7 +5716,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5589,7 +5729,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -5618,7 +5758,7 @@ type CreateCheckpointRequest struct {
 
 func (x *CreateCheckpointRequest) Reset() {
 	*x = CreateCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5630,7 +5770,7 @@ func (x *CreateCheckpointRequest) String() string {
 func (*CreateCheckpointRequest) ProtoMessage() {}
 
 func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5643,7 +5783,7 @@ func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CreateCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CreateCheckpointRequest) GetShard() int32 {
@@ -5680,7 +5820,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5692,7 +5832,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5705,7 +5845,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Checkpoint) GetId() string {
@@ -5769,7 +5909,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5781,7 +5921,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5794,7 +5934,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -5829,7 +5969,7 @@ type ReadCheckpointRequest struct {
 
 func (x *ReadCheckpointRequest) Reset() {
 	*x = ReadCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +5981,7 @@ func (x *ReadCheckpointRequest) String() string {
 func (*ReadCheckpointRequest) ProtoMessage() {}
 
 func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +5994,7 @@ func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ReadCheckpointRequest) GetId() string {
@@ -5888,7 +6028,7 @@ type ReadCheckpointResponse struct {
 
 func (x *ReadCheckpointResponse) Reset() {
 	*x = ReadCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +6040,7 @@ func (x *ReadCheckpointResponse) String() string {
 func (*ReadCheckpointResponse) ProtoMessage() {}
 
 func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6053,7 @@ func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ReadCheckpointResponse) GetContent() []byte {
@@ -5932,7 +6072,7 @@ type DeleteCheckpointRequest struct {
 
 func (x *DeleteCheckpointRequest) Reset() {
 	*x = DeleteCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5944,7 +6084,7 @@ func (x *DeleteCheckpointRequest) String() string {
 func (*DeleteCheckpointRequest) ProtoMessage() {}
 
 func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5957,7 +6097,7 @@ func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DeleteCheckpointRequest) GetId() string {
@@ -5975,7 +6115,7 @@ type DeleteCheckpointResponse struct {
 
 func (x *DeleteCheckpointResponse) Reset() {
 	*x = DeleteCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5987,7 +6127,7 @@ func (x *DeleteCheckpointResponse) String() string {
 func (*DeleteCheckpointResponse) ProtoMessage() {}
 
 func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6000,7 +6140,7 @@ func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
 }
 
 type ReadLogRequest struct {
@@ -6020,7 +6160,7 @@ type ReadLogRequest struct {
 
 func (x *ReadLogRequest) Reset() {
 	*x = ReadLogRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6032,7 +6172,7 @@ func (x *ReadLogRequest) String() string {
 func (*ReadLogRequest) ProtoMessage() {}
 
 func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6045,7 +6185,7 @@ func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogRequest.ProtoReflect.Descriptor instead.
 func (*ReadLogRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReadLogRequest) GetClusterId() string {
@@ -6094,7 +6234,7 @@ type ReadLogResponse struct {
 
 func (x *ReadLogResponse) Reset() {
 	*x = ReadLogResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6106,7 +6246,7 @@ func (x *ReadLogResponse) String() string {
 func (*ReadLogResponse) ProtoMessage() {}
 
 func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6119,7 +6259,7 @@ func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogResponse.ProtoReflect.Descriptor instead.
 func (*ReadLogResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReadLogResponse) GetEntries() []*CommittedEntry {
@@ -6162,7 +6302,7 @@ type CommittedEntry struct {
 
 func (x *CommittedEntry) Reset() {
 	*x = CommittedEntry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6314,7 @@ func (x *CommittedEntry) String() string {
 func (*CommittedEntry) ProtoMessage() {}
 
 func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6327,7 @@ func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommittedEntry.ProtoReflect.Descriptor instead.
 func (*CommittedEntry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CommittedEntry) GetTerm() int64 {
@@ -6221,7 +6361,7 @@ type RecordBackupRequest struct {
 
 func (x *RecordBackupRequest) Reset() {
 	*x = RecordBackupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6373,7 @@ func (x *RecordBackupRequest) String() string {
 func (*RecordBackupRequest) ProtoMessage() {}
 
 func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6386,7 @@ func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
 func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RecordBackupRequest) GetUntilMillis() int64 {
@@ -6264,7 +6404,7 @@ type RecordBackupResponse struct {
 
 func (x *RecordBackupResponse) Reset() {
 	*x = RecordBackupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6416,7 @@ func (x *RecordBackupResponse) String() string {
 func (*RecordBackupResponse) ProtoMessage() {}
 
 func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6429,7 @@ func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
 func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
 }
 
 type CheckStorageRequest struct {
@@ -6300,7 +6440,7 @@ type CheckStorageRequest struct {
 
 func (x *CheckStorageRequest) Reset() {
 	*x = CheckStorageRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6312,7 +6452,7 @@ func (x *CheckStorageRequest) String() string {
 func (*CheckStorageRequest) ProtoMessage() {}
 
 func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6325,7 +6465,7 @@ func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageRequest.ProtoReflect.Descriptor instead.
 func (*CheckStorageRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
 }
 
 type CheckStorageResponse struct {
@@ -6338,7 +6478,7 @@ type CheckStorageResponse struct {
 
 func (x *CheckStorageResponse) Reset() {
 	*x = CheckStorageResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6350,7 +6490,7 @@ func (x *CheckStorageResponse) String() string {
 func (*CheckStorageResponse) ProtoMessage() {}
 
 func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6363,7 +6503,7 @@ func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageResponse.ProtoReflect.Descriptor instead.
 func (*CheckStorageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CheckStorageResponse) GetChecks() []*StorageCheck {
@@ -6393,7 +6533,7 @@ type StorageCheck struct {
 
 func (x *StorageCheck) Reset() {
 	*x = StorageCheck{}
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6405,7 +6545,7 @@ func (x *StorageCheck) String() string {
 func (*StorageCheck) ProtoMessage() {}
 
 func (x *StorageCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6418,7 +6558,7 @@ func (x *StorageCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageCheck.ProtoReflect.Descriptor instead.
 func (*StorageCheck) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StorageCheck) GetName() string {
@@ -6460,7 +6600,7 @@ type ShardStorage struct {
 
 func (x *ShardStorage) Reset() {
 	*x = ShardStorage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6612,7 @@ func (x *ShardStorage) String() string {
 func (*ShardStorage) ProtoMessage() {}
 
 func (x *ShardStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6625,7 @@ func (x *ShardStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStorage.ProtoReflect.Descriptor instead.
 func (*ShardStorage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ShardStorage) GetShard() int32 {
@@ -6542,7 +6682,7 @@ type MessageIdRange struct {
 
 func (x *MessageIdRange) Reset() {
 	*x = MessageIdRange{}
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6694,7 @@ func (x *MessageIdRange) String() string {
 func (*MessageIdRange) ProtoMessage() {}
 
 func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6707,7 @@ func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageIdRange.ProtoReflect.Descriptor instead.
 func (*MessageIdRange) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MessageIdRange) GetSubject() string {
@@ -6599,7 +6739,7 @@ type DescribeSchemaRequest struct {
 
 func (x *DescribeSchemaRequest) Reset() {
 	*x = DescribeSchemaRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6611,7 +6751,7 @@ func (x *DescribeSchemaRequest) String() string {
 func (*DescribeSchemaRequest) ProtoMessage() {}
 
 func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6624,7 +6764,7 @@ func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
 }
 
 type DescribeSchemaResponse struct {
@@ -6639,7 +6779,7 @@ type DescribeSchemaResponse struct {
 
 func (x *DescribeSchemaResponse) Reset() {
 	*x = DescribeSchemaResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6651,7 +6791,7 @@ func (x *DescribeSchemaResponse) String() string {
 func (*DescribeSchemaResponse) ProtoMessage() {}
 
 func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6664,7 +6804,7 @@ func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaResponse.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *DescribeSchemaResponse) GetCql() string {
@@ -6690,7 +6830,7 @@ type SkipLostMessagesRequest struct {
 
 func (x *SkipLostMessagesRequest) Reset() {
 	*x = SkipLostMessagesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6702,7 +6842,7 @@ func (x *SkipLostMessagesRequest) String() string {
 func (*SkipLostMessagesRequest) ProtoMessage() {}
 
 func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6715,7 +6855,7 @@ func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
@@ -6735,7 +6875,7 @@ type SkipLostMessagesResponse struct {
 
 func (x *SkipLostMessagesResponse) Reset() {
 	*x = SkipLostMessagesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[96]
+	mi := &file_raftbroker_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6747,7 +6887,7 @@ func (x *SkipLostMessagesResponse) String() string {
 func (*SkipLostMessagesResponse) ProtoMessage() {}
 
 func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[96]
+	mi := &file_raftbroker_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6760,7 +6900,7 @@ func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{96}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SkipLostMessagesResponse) GetSkipped() int64 {
@@ -6825,7 +6965,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02UP\x10\x01\x12\b\n" +
 	"\x04DOWN\x10\x02\x12\b\n" +
-	"\x04LEFT\x10\x03\"\x80\x05\n" +
+	"\x04LEFT\x10\x03\"\xb2\x05\n" +
 	"\aReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.broker.admin.Replica.RoleR\x04role\x12\x1b\n" +
@@ -6843,7 +6983,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x15archive_backlog_bytes\x18\f \x01(\x03R\x13archiveBacklogBytes\x12%\n" +
 	"\x0earchived_index\x18\r \x01(\x03R\rarchivedIndex\x12\x18\n" +
 	"\apruning\x18\x0e \x01(\bR\apruning\x12\x16\n" +
-	"\x06voters\x18\x0f \x03(\tR\x06voters\"q\n" +
+	"\x06voters\x18\x0f \x03(\tR\x06voters\x120\n" +
+	"\bcatch_up\x18\x10 \x01(\v2\x15.broker.admin.CatchUpR\acatchUp\"q\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -6852,7 +6993,17 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\tCANDIDATE\x10\x03\x12\v\n" +
 	"\aLEARNER\x10\x04\x12\x0f\n" +
 	"\vQUARANTINED\x10\x05\x12\f\n" +
-	"\bSTARTING\x10\x06\"0\n" +
+	"\bSTARTING\x10\x06\"\x95\x02\n" +
+	"\aCatchUp\x12.\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1a.broker.admin.CatchUp.KindR\x04kind\x12%\n" +
+	"\x0ereceived_bytes\x18\x02 \x01(\x03R\rreceivedBytes\x12'\n" +
+	"\x0fremaining_bytes\x18\x03 \x01(\x03R\x0eremainingBytes\x12(\n" +
+	"\x10bytes_per_second\x18\x04 \x01(\x03R\x0ebytesPerSecond\x12+\n" +
+	"\x11remaining_seconds\x18\x05 \x01(\x03R\x10remainingSeconds\"3\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\a\n" +
+	"\x03LOG\x10\x01\x12\f\n" +
+	"\bSNAPSHOT\x10\x02\"0\n" +
 	"\x18ListSubscriptionsRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\"~\n" +
 	"\x19ListSubscriptionsResponse\x12K\n" +
@@ -7341,245 +7492,249 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 	return file_raftbroker_admin_proto_rawDescData
 }
 
-var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
+var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
 	(Replica_Role)(0),                  // 2: broker.admin.Replica.Role
-	(ClusterMember_State)(0),           // 3: broker.admin.ClusterMember.State
-	(*DescribeNodeRequest)(nil),        // 4: broker.admin.DescribeNodeRequest
-	(*NodeDescription)(nil),            // 5: broker.admin.NodeDescription
-	(*NodeCondition)(nil),              // 6: broker.admin.NodeCondition
-	(*Activity)(nil),                   // 7: broker.admin.Activity
-	(*Durations)(nil),                  // 8: broker.admin.Durations
-	(*DurationBucket)(nil),             // 9: broker.admin.DurationBucket
-	(*Member)(nil),                     // 10: broker.admin.Member
-	(*Replica)(nil),                    // 11: broker.admin.Replica
-	(*ListSubscriptionsRequest)(nil),   // 12: broker.admin.ListSubscriptionsRequest
-	(*ListSubscriptionsResponse)(nil),  // 13: broker.admin.ListSubscriptionsResponse
-	(*SubscriptionDescription)(nil),    // 14: broker.admin.SubscriptionDescription
-	(*DescribeClusterRequest)(nil),     // 15: broker.admin.DescribeClusterRequest
-	(*ClusterDescription)(nil),         // 16: broker.admin.ClusterDescription
-	(*ClusterMember)(nil),              // 17: broker.admin.ClusterMember
-	(*ShardPlacement)(nil),             // 18: broker.admin.ShardPlacement
-	(*ChangeClusterRequest)(nil),       // 19: broker.admin.ChangeClusterRequest
-	(*MoveReplica)(nil),                // 20: broker.admin.MoveReplica
-	(*TransferLeadershipRequest)(nil),  // 21: broker.admin.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 22: broker.admin.TransferLeadershipResponse
-	(*SubjectSettings)(nil),            // 23: broker.admin.SubjectSettings
-	(*SubjectDescription)(nil),         // 24: broker.admin.SubjectDescription
-	(*CreateSubjectRequest)(nil),       // 25: broker.admin.CreateSubjectRequest
-	(*ListSubjectsRequest)(nil),        // 26: broker.admin.ListSubjectsRequest
-	(*ListSubjectsResponse)(nil),       // 27: broker.admin.ListSubjectsResponse
-	(*DescribeSubjectRequest)(nil),     // 28: broker.admin.DescribeSubjectRequest
-	(*UpdateSubjectRequest)(nil),       // 29: broker.admin.UpdateSubjectRequest
-	(*PurgeSubjectRequest)(nil),        // 30: broker.admin.PurgeSubjectRequest
-	(*PurgeSubjectResponse)(nil),       // 31: broker.admin.PurgeSubjectResponse
-	(*DeleteSubjectRequest)(nil),       // 32: broker.admin.DeleteSubjectRequest
-	(*DeleteSubjectResponse)(nil),      // 33: broker.admin.DeleteSubjectResponse
-	(*GroupSettings)(nil),              // 34: broker.admin.GroupSettings
-	(*GroupStart)(nil),                 // 35: broker.admin.GroupStart
-	(*GroupDescription)(nil),           // 36: broker.admin.GroupDescription
-	(*ListWorkersRequest)(nil),         // 37: broker.admin.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 38: broker.admin.ListWorkersResponse
-	(*WorkerDescription)(nil),          // 39: broker.admin.WorkerDescription
-	(*HeldMessage)(nil),                // 40: broker.admin.HeldMessage
-	(*ListRetriesRequest)(nil),         // 41: broker.admin.ListRetriesRequest
-	(*ListRetriesResponse)(nil),        // 42: broker.admin.ListRetriesResponse
-	(*Retry)(nil),                      // 43: broker.admin.Retry
-	(*ListPositionsRequest)(nil),       // 44: broker.admin.ListPositionsRequest
-	(*ListPositionsResponse)(nil),      // 45: broker.admin.ListPositionsResponse
-	(*Position)(nil),                   // 46: broker.admin.Position
-	(*RetentionPolicy)(nil),            // 47: broker.admin.RetentionPolicy
-	(*SetRetentionRequest)(nil),        // 48: broker.admin.SetRetentionRequest
-	(*SetRetentionResponse)(nil),       // 49: broker.admin.SetRetentionResponse
-	(*ListRetentionRequest)(nil),       // 50: broker.admin.ListRetentionRequest
-	(*ListRetentionResponse)(nil),      // 51: broker.admin.ListRetentionResponse
-	(*DeleteRetentionRequest)(nil),     // 52: broker.admin.DeleteRetentionRequest
-	(*DeleteRetentionResponse)(nil),    // 53: broker.admin.DeleteRetentionResponse
-	(*ResumeRetentionRequest)(nil),     // 54: broker.admin.ResumeRetentionRequest
-	(*ResumeRetentionResponse)(nil),    // 55: broker.admin.ResumeRetentionResponse
-	(*CreateGroupRequest)(nil),         // 56: broker.admin.CreateGroupRequest
-	(*ListGroupsRequest)(nil),          // 57: broker.admin.ListGroupsRequest
-	(*ListGroupsResponse)(nil),         // 58: broker.admin.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),       // 59: broker.admin.DescribeGroupRequest
-	(*UpdateGroupRequest)(nil),         // 60: broker.admin.UpdateGroupRequest
-	(*SeekGroupRequest)(nil),           // 61: broker.admin.SeekGroupRequest
-	(*SubjectId)(nil),                  // 62: broker.admin.SubjectId
-	(*DeleteGroupRequest)(nil),         // 63: broker.admin.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),        // 64: broker.admin.DeleteGroupResponse
-	(*DeadLetter)(nil),                 // 65: broker.admin.DeadLetter
-	(*ListDeadLettersRequest)(nil),     // 66: broker.admin.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),    // 67: broker.admin.ListDeadLettersResponse
-	(*DeadLetterRequest)(nil),          // 68: broker.admin.DeadLetterRequest
-	(*ResendDeadLetterResponse)(nil),   // 69: broker.admin.ResendDeadLetterResponse
-	(*DropDeadLetterResponse)(nil),     // 70: broker.admin.DropDeadLetterResponse
-	(*AccessPolicy)(nil),               // 71: broker.admin.AccessPolicy
-	(*ApiKey)(nil),                     // 72: broker.admin.ApiKey
-	(*Permission)(nil),                 // 73: broker.admin.Permission
-	(*Tenant)(nil),                     // 74: broker.admin.Tenant
-	(*DescribeAccessRequest)(nil),      // 75: broker.admin.DescribeAccessRequest
-	(*ChangeAccessRequest)(nil),        // 76: broker.admin.ChangeAccessRequest
-	(*ChangeAccessResponse)(nil),       // 77: broker.admin.ChangeAccessResponse
-	(*CheckAccessRequest)(nil),         // 78: broker.admin.CheckAccessRequest
-	(*CheckAccessResponse)(nil),        // 79: broker.admin.CheckAccessResponse
-	(*CreateCheckpointRequest)(nil),    // 80: broker.admin.CreateCheckpointRequest
-	(*Checkpoint)(nil),                 // 81: broker.admin.Checkpoint
-	(*CheckpointFile)(nil),             // 82: broker.admin.CheckpointFile
-	(*ReadCheckpointRequest)(nil),      // 83: broker.admin.ReadCheckpointRequest
-	(*ReadCheckpointResponse)(nil),     // 84: broker.admin.ReadCheckpointResponse
-	(*DeleteCheckpointRequest)(nil),    // 85: broker.admin.DeleteCheckpointRequest
-	(*DeleteCheckpointResponse)(nil),   // 86: broker.admin.DeleteCheckpointResponse
-	(*ReadLogRequest)(nil),             // 87: broker.admin.ReadLogRequest
-	(*ReadLogResponse)(nil),            // 88: broker.admin.ReadLogResponse
-	(*CommittedEntry)(nil),             // 89: broker.admin.CommittedEntry
-	(*RecordBackupRequest)(nil),        // 90: broker.admin.RecordBackupRequest
-	(*RecordBackupResponse)(nil),       // 91: broker.admin.RecordBackupResponse
-	(*CheckStorageRequest)(nil),        // 92: broker.admin.CheckStorageRequest
-	(*CheckStorageResponse)(nil),       // 93: broker.admin.CheckStorageResponse
-	(*StorageCheck)(nil),               // 94: broker.admin.StorageCheck
-	(*ShardStorage)(nil),               // 95: broker.admin.ShardStorage
-	(*MessageIdRange)(nil),             // 96: broker.admin.MessageIdRange
-	(*DescribeSchemaRequest)(nil),      // 97: broker.admin.DescribeSchemaRequest
-	(*DescribeSchemaResponse)(nil),     // 98: broker.admin.DescribeSchemaResponse
-	(*SkipLostMessagesRequest)(nil),    // 99: broker.admin.SkipLostMessagesRequest
-	(*SkipLostMessagesResponse)(nil),   // 100: broker.admin.SkipLostMessagesResponse
-	nil,                                // 101: broker.admin.DeadLetter.HeadersEntry
+	(CatchUp_Kind)(0),                  // 3: broker.admin.CatchUp.Kind
+	(ClusterMember_State)(0),           // 4: broker.admin.ClusterMember.State
+	(*DescribeNodeRequest)(nil),        // 5: broker.admin.DescribeNodeRequest
+	(*NodeDescription)(nil),            // 6: broker.admin.NodeDescription
+	(*NodeCondition)(nil),              // 7: broker.admin.NodeCondition
+	(*Activity)(nil),                   // 8: broker.admin.Activity
+	(*Durations)(nil),                  // 9: broker.admin.Durations
+	(*DurationBucket)(nil),             // 10: broker.admin.DurationBucket
+	(*Member)(nil),                     // 11: broker.admin.Member
+	(*Replica)(nil),                    // 12: broker.admin.Replica
+	(*CatchUp)(nil),                    // 13: broker.admin.CatchUp
+	(*ListSubscriptionsRequest)(nil),   // 14: broker.admin.ListSubscriptionsRequest
+	(*ListSubscriptionsResponse)(nil),  // 15: broker.admin.ListSubscriptionsResponse
+	(*SubscriptionDescription)(nil),    // 16: broker.admin.SubscriptionDescription
+	(*DescribeClusterRequest)(nil),     // 17: broker.admin.DescribeClusterRequest
+	(*ClusterDescription)(nil),         // 18: broker.admin.ClusterDescription
+	(*ClusterMember)(nil),              // 19: broker.admin.ClusterMember
+	(*ShardPlacement)(nil),             // 20: broker.admin.ShardPlacement
+	(*ChangeClusterRequest)(nil),       // 21: broker.admin.ChangeClusterRequest
+	(*MoveReplica)(nil),                // 22: broker.admin.MoveReplica
+	(*TransferLeadershipRequest)(nil),  // 23: broker.admin.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 24: broker.admin.TransferLeadershipResponse
+	(*SubjectSettings)(nil),            // 25: broker.admin.SubjectSettings
+	(*SubjectDescription)(nil),         // 26: broker.admin.SubjectDescription
+	(*CreateSubjectRequest)(nil),       // 27: broker.admin.CreateSubjectRequest
+	(*ListSubjectsRequest)(nil),        // 28: broker.admin.ListSubjectsRequest
+	(*ListSubjectsResponse)(nil),       // 29: broker.admin.ListSubjectsResponse
+	(*DescribeSubjectRequest)(nil),     // 30: broker.admin.DescribeSubjectRequest
+	(*UpdateSubjectRequest)(nil),       // 31: broker.admin.UpdateSubjectRequest
+	(*PurgeSubjectRequest)(nil),        // 32: broker.admin.PurgeSubjectRequest
+	(*PurgeSubjectResponse)(nil),       // 33: broker.admin.PurgeSubjectResponse
+	(*DeleteSubjectRequest)(nil),       // 34: broker.admin.DeleteSubjectRequest
+	(*DeleteSubjectResponse)(nil),      // 35: broker.admin.DeleteSubjectResponse
+	(*GroupSettings)(nil),              // 36: broker.admin.GroupSettings
+	(*GroupStart)(nil),                 // 37: broker.admin.GroupStart
+	(*GroupDescription)(nil),           // 38: broker.admin.GroupDescription
+	(*ListWorkersRequest)(nil),         // 39: broker.admin.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 40: broker.admin.ListWorkersResponse
+	(*WorkerDescription)(nil),          // 41: broker.admin.WorkerDescription
+	(*HeldMessage)(nil),                // 42: broker.admin.HeldMessage
+	(*ListRetriesRequest)(nil),         // 43: broker.admin.ListRetriesRequest
+	(*ListRetriesResponse)(nil),        // 44: broker.admin.ListRetriesResponse
+	(*Retry)(nil),                      // 45: broker.admin.Retry
+	(*ListPositionsRequest)(nil),       // 46: broker.admin.ListPositionsRequest
+	(*ListPositionsResponse)(nil),      // 47: broker.admin.ListPositionsResponse
+	(*Position)(nil),                   // 48: broker.admin.Position
+	(*RetentionPolicy)(nil),            // 49: broker.admin.RetentionPolicy
+	(*SetRetentionRequest)(nil),        // 50: broker.admin.SetRetentionRequest
+	(*SetRetentionResponse)(nil),       // 51: broker.admin.SetRetentionResponse
+	(*ListRetentionRequest)(nil),       // 52: broker.admin.ListRetentionRequest
+	(*ListRetentionResponse)(nil),      // 53: broker.admin.ListRetentionResponse
+	(*DeleteRetentionRequest)(nil),     // 54: broker.admin.DeleteRetentionRequest
+	(*DeleteRetentionResponse)(nil),    // 55: broker.admin.DeleteRetentionResponse
+	(*ResumeRetentionRequest)(nil),     // 56: broker.admin.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil),    // 57: broker.admin.ResumeRetentionResponse
+	(*CreateGroupRequest)(nil),         // 58: broker.admin.CreateGroupRequest
+	(*ListGroupsRequest)(nil),          // 59: broker.admin.ListGroupsRequest
+	(*ListGroupsResponse)(nil),         // 60: broker.admin.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),       // 61: broker.admin.DescribeGroupRequest
+	(*UpdateGroupRequest)(nil),         // 62: broker.admin.UpdateGroupRequest
+	(*SeekGroupRequest)(nil),           // 63: broker.admin.SeekGroupRequest
+	(*SubjectId)(nil),                  // 64: broker.admin.SubjectId
+	(*DeleteGroupRequest)(nil),         // 65: broker.admin.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),        // 66: broker.admin.DeleteGroupResponse
+	(*DeadLetter)(nil),                 // 67: broker.admin.DeadLetter
+	(*ListDeadLettersRequest)(nil),     // 68: broker.admin.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),    // 69: broker.admin.ListDeadLettersResponse
+	(*DeadLetterRequest)(nil),          // 70: broker.admin.DeadLetterRequest
+	(*ResendDeadLetterResponse)(nil),   // 71: broker.admin.ResendDeadLetterResponse
+	(*DropDeadLetterResponse)(nil),     // 72: broker.admin.DropDeadLetterResponse
+	(*AccessPolicy)(nil),               // 73: broker.admin.AccessPolicy
+	(*ApiKey)(nil),                     // 74: broker.admin.ApiKey
+	(*Permission)(nil),                 // 75: broker.admin.Permission
+	(*Tenant)(nil),                     // 76: broker.admin.Tenant
+	(*DescribeAccessRequest)(nil),      // 77: broker.admin.DescribeAccessRequest
+	(*ChangeAccessRequest)(nil),        // 78: broker.admin.ChangeAccessRequest
+	(*ChangeAccessResponse)(nil),       // 79: broker.admin.ChangeAccessResponse
+	(*CheckAccessRequest)(nil),         // 80: broker.admin.CheckAccessRequest
+	(*CheckAccessResponse)(nil),        // 81: broker.admin.CheckAccessResponse
+	(*CreateCheckpointRequest)(nil),    // 82: broker.admin.CreateCheckpointRequest
+	(*Checkpoint)(nil),                 // 83: broker.admin.Checkpoint
+	(*CheckpointFile)(nil),             // 84: broker.admin.CheckpointFile
+	(*ReadCheckpointRequest)(nil),      // 85: broker.admin.ReadCheckpointRequest
+	(*ReadCheckpointResponse)(nil),     // 86: broker.admin.ReadCheckpointResponse
+	(*DeleteCheckpointRequest)(nil),    // 87: broker.admin.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil),   // 88: broker.admin.DeleteCheckpointResponse
+	(*ReadLogRequest)(nil),             // 89: broker.admin.ReadLogRequest
+	(*ReadLogResponse)(nil),            // 90: broker.admin.ReadLogResponse
+	(*CommittedEntry)(nil),             // 91: broker.admin.CommittedEntry
+	(*RecordBackupRequest)(nil),        // 92: broker.admin.RecordBackupRequest
+	(*RecordBackupResponse)(nil),       // 93: broker.admin.RecordBackupResponse
+	(*CheckStorageRequest)(nil),        // 94: broker.admin.CheckStorageRequest
+	(*CheckStorageResponse)(nil),       // 95: broker.admin.CheckStorageResponse
+	(*StorageCheck)(nil),               // 96: broker.admin.StorageCheck
+	(*ShardStorage)(nil),               // 97: broker.admin.ShardStorage
+	(*MessageIdRange)(nil),             // 98: broker.admin.MessageIdRange
+	(*DescribeSchemaRequest)(nil),      // 99: broker.admin.DescribeSchemaRequest
+	(*DescribeSchemaResponse)(nil),     // 100: broker.admin.DescribeSchemaResponse
+	(*SkipLostMessagesRequest)(nil),    // 101: broker.admin.SkipLostMessagesRequest
+	(*SkipLostMessagesResponse)(nil),   // 102: broker.admin.SkipLostMessagesResponse
+	nil,                                // 103: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
-	10,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
-	11,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
-	7,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
-	6,   // 3: broker.admin.NodeDescription.conditions:type_name -> broker.admin.NodeCondition
-	8,   // 4: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
-	8,   // 5: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
-	9,   // 6: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
+	11,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
+	12,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
+	8,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
+	7,   // 3: broker.admin.NodeDescription.conditions:type_name -> broker.admin.NodeCondition
+	9,   // 4: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
+	9,   // 5: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
+	10,  // 6: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
 	1,   // 7: broker.admin.Member.state:type_name -> broker.admin.Member.State
 	2,   // 8: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
-	14,  // 9: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
-	17,  // 10: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
-	18,  // 11: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
-	3,   // 12: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
-	20,  // 13: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
-	23,  // 14: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
-	23,  // 15: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	24,  // 16: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
-	23,  // 17: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	34,  // 18: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
-	39,  // 19: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
-	40,  // 20: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
-	43,  // 21: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
-	46,  // 22: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
-	23,  // 23: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
-	47,  // 24: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
-	47,  // 25: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
-	34,  // 26: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	35,  // 27: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
-	36,  // 28: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
-	34,  // 29: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	35,  // 30: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
-	62,  // 31: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	101, // 32: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
-	65,  // 33: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
-	72,  // 34: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
-	73,  // 35: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
-	74,  // 36: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
-	0,   // 37: broker.admin.Permission.actions:type_name -> broker.admin.Action
-	72,  // 38: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
-	73,  // 39: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
-	73,  // 40: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
-	74,  // 41: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
-	0,   // 42: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
-	82,  // 43: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
-	89,  // 44: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
-	94,  // 45: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
-	95,  // 46: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
-	96,  // 47: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
-	96,  // 48: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
-	4,   // 49: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	21,  // 50: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	12,  // 51: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	15,  // 52: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	19,  // 53: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	25,  // 54: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	26,  // 55: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	28,  // 56: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	29,  // 57: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	30,  // 58: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	32,  // 59: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	56,  // 60: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	57,  // 61: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	59,  // 62: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	60,  // 63: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	61,  // 64: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	63,  // 65: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	37,  // 66: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	41,  // 67: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	66,  // 68: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	68,  // 69: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	68,  // 70: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	68,  // 71: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	44,  // 72: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	48,  // 73: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	50,  // 74: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	52,  // 75: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	54,  // 76: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
-	75,  // 77: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	76,  // 78: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	78,  // 79: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	80,  // 80: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
-	83,  // 81: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
-	85,  // 82: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
-	87,  // 83: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
-	90,  // 84: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
-	92,  // 85: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
-	97,  // 86: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
-	99,  // 87: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
-	5,   // 88: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	22,  // 89: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	13,  // 90: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	16,  // 91: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	16,  // 92: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	24,  // 93: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	27,  // 94: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	24,  // 95: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	24,  // 96: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	31,  // 97: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	33,  // 98: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	36,  // 99: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	58,  // 100: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	36,  // 101: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	36,  // 102: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	36,  // 103: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	64,  // 104: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	38,  // 105: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	42,  // 106: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	67,  // 107: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	65,  // 108: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	69,  // 109: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	70,  // 110: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	45,  // 111: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	49,  // 112: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	51,  // 113: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	53,  // 114: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	55,  // 115: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
-	71,  // 116: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	77,  // 117: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	79,  // 118: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	81,  // 119: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
-	84,  // 120: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
-	86,  // 121: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
-	88,  // 122: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
-	91,  // 123: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
-	93,  // 124: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
-	98,  // 125: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
-	100, // 126: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
-	88,  // [88:127] is the sub-list for method output_type
-	49,  // [49:88] is the sub-list for method input_type
-	49,  // [49:49] is the sub-list for extension type_name
-	49,  // [49:49] is the sub-list for extension extendee
-	0,   // [0:49] is the sub-list for field type_name
+	13,  // 9: broker.admin.Replica.catch_up:type_name -> broker.admin.CatchUp
+	3,   // 10: broker.admin.CatchUp.kind:type_name -> broker.admin.CatchUp.Kind
+	16,  // 11: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
+	19,  // 12: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
+	20,  // 13: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
+	4,   // 14: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
+	22,  // 15: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
+	25,  // 16: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
+	25,  // 17: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	26,  // 18: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
+	25,  // 19: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	36,  // 20: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
+	41,  // 21: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
+	42,  // 22: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
+	45,  // 23: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
+	48,  // 24: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
+	25,  // 25: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
+	49,  // 26: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
+	49,  // 27: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
+	36,  // 28: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	37,  // 29: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
+	38,  // 30: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
+	36,  // 31: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	37,  // 32: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
+	64,  // 33: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
+	103, // 34: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	67,  // 35: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
+	74,  // 36: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
+	75,  // 37: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
+	76,  // 38: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
+	0,   // 39: broker.admin.Permission.actions:type_name -> broker.admin.Action
+	74,  // 40: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
+	75,  // 41: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
+	75,  // 42: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
+	76,  // 43: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
+	0,   // 44: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
+	84,  // 45: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
+	91,  // 46: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
+	96,  // 47: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
+	97,  // 48: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
+	98,  // 49: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
+	98,  // 50: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
+	5,   // 51: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	23,  // 52: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	14,  // 53: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	17,  // 54: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	21,  // 55: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	27,  // 56: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	28,  // 57: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	30,  // 58: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	31,  // 59: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	32,  // 60: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	34,  // 61: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	58,  // 62: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	59,  // 63: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	61,  // 64: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	62,  // 65: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	63,  // 66: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	65,  // 67: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	39,  // 68: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	43,  // 69: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	68,  // 70: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	70,  // 71: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	70,  // 72: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	70,  // 73: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	46,  // 74: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	50,  // 75: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	52,  // 76: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	54,  // 77: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	56,  // 78: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
+	77,  // 79: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	78,  // 80: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	80,  // 81: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	82,  // 82: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	85,  // 83: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	87,  // 84: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	89,  // 85: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	92,  // 86: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	94,  // 87: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
+	99,  // 88: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
+	101, // 89: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
+	6,   // 90: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	24,  // 91: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	15,  // 92: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	18,  // 93: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	18,  // 94: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	26,  // 95: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	29,  // 96: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	26,  // 97: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	26,  // 98: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	33,  // 99: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	35,  // 100: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	38,  // 101: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	60,  // 102: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	38,  // 103: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	38,  // 104: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	38,  // 105: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	66,  // 106: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	40,  // 107: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	44,  // 108: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	69,  // 109: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	67,  // 110: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	71,  // 111: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	72,  // 112: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	47,  // 113: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	51,  // 114: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	53,  // 115: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	55,  // 116: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	57,  // 117: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
+	73,  // 118: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	79,  // 119: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	81,  // 120: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	83,  // 121: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	86,  // 122: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	88,  // 123: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	90,  // 124: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	93,  // 125: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	95,  // 126: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
+	100, // 127: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
+	102, // 128: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
+	90,  // [90:129] is the sub-list for method output_type
+	51,  // [51:90] is the sub-list for method input_type
+	51,  // [51:51] is the sub-list for extension type_name
+	51,  // [51:51] is the sub-list for extension extendee
+	0,   // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -7587,7 +7742,7 @@ func file_raftbroker_admin_proto_init() {
 	if File_raftbroker_admin_proto != nil {
 		return
 	}
-	file_raftbroker_admin_proto_msgTypes[15].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[16].OneofWrappers = []any{
 		(*ChangeClusterRequest_Drain)(nil),
 		(*ChangeClusterRequest_Activate)(nil),
 		(*ChangeClusterRequest_Remove)(nil),
@@ -7598,19 +7753,19 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Replicas)(nil),
 		(*ChangeClusterRequest_AcceptClock)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[19].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[30].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[31].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[20].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[31].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[32].OneofWrappers = []any{
 		(*GroupStart_Earliest)(nil),
 		(*GroupStart_Now)(nil),
 		(*GroupStart_TimeMillis)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[57].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[58].OneofWrappers = []any{
 		(*SeekGroupRequest_Start)(nil),
 		(*SeekGroupRequest_Message)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[70].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[72].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[71].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[73].OneofWrappers = []any{
 		(*ChangeAccessRequest_CreateKey)(nil),
 		(*ChangeAccessRequest_RevokeKey)(nil),
 		(*ChangeAccessRequest_Grant)(nil),
@@ -7623,8 +7778,8 @@ func file_raftbroker_admin_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   98,
+			NumEnums:      5,
+			NumMessages:   99,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
