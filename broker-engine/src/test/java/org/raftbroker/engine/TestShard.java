@@ -152,6 +152,7 @@ public final class TestShard
 
   public volatile ReplicaStatus.Role role = ReplicaStatus.Role.LEADER;
   public volatile @Nullable CatchUpStatus catchUp;
+  public volatile @Nullable String impairment;
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
 
   public TestShard(Path directory) {
@@ -502,7 +503,7 @@ public final class TestShard
 
   @Override
   public @Nullable String impairment() {
-    return null;
+    return impairment;
   }
 
   @Override

@@ -60,15 +60,15 @@ final class CatchUp {
     }
   }
 
-  /** A learner does not count, because other nodes serve the shard until it is a voter. */
+  /**
+   * Returns whether a voter serves no reads, because it lags or waits for its disk. A learner does
+   * not count, because other nodes serve the shard until it is a voter.
+   */
   private static boolean isFarBehind(Shard shard) {
-    if (shard.status().servesLocally() || shard.status().impairment() != null) {
-      return false; // checked first, because replica() may block on the disk
-    }
-    ReplicaStatus status = shard.status().replica();
-    return status.role() != ReplicaStatus.Role.LEARNER
-        && status.catchUp() != null
-        && status.catchUp().isFarBehind();
+    // The impairment is checked first, because replica() may block on the disk.
+    return !shard.status().servesLocally()
+        && (shard.status().impairment() != null
+            || shard.status().replica().role() == ReplicaStatus.Role.FOLLOWER);
   }
 
   boolean isBehind(Shard shard) {

@@ -26,7 +26,7 @@ class CatchUpTest {
     first = new TestShard(directory.resolve("0"), 0, InstantSource.system());
     second = new TestShard(directory.resolve("1"), 1, InstantSource.system());
     shards = TestShard.combine(List.of(first, second));
-    catchUp = new CatchUp(shards, shard -> false);
+    catchUp = new CatchUp(shards, shard -> shard.status().replica().role() == Role.LEARNER);
     awaitCaughtUp();
   }
 
@@ -74,6 +74,20 @@ class CatchUpTest {
     catchUp.check(false);
 
     assertThat(behind()).containsExactly(false, false);
+  }
+
+  /** Regression test: a node became ready as soon as it had deleted a replica to make room. */
+  @Test
+  void replicaThatWaitsForRoomStaysBehindUntilItsReplacementVotes() {
+    fallBehind(first, Role.FOLLOWER);
+    first.impairment = "has no room for a snapshot";
+    catchUp.check(false);
+
+    first.role = Role.LEARNER;
+    first.impairment = null;
+    catchUp.check(false);
+
+    assertThat(behind()).containsExactly(true, false);
   }
 
   private static void fallBehind(TestShard shard, Role role) {

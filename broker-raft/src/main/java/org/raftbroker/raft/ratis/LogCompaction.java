@@ -243,12 +243,20 @@ final class LogCompaction {
     }
     if (heldGarbage) {
       holdsGarbage = false;
-      machine.snapshots.leases.expireWithin(MAX_ERASURE_DELAY_NANOS);
+      machine.snapshots.leases.expireWithin(leaseNanos());
     }
     checkedNanos = timer.nanoTime();
     snapshotted = machine;
     long index = machine.snapshotIndex();
     droppableIndex = Math.max(firstKept(index, config), Math.min(keptIndex, index));
+  }
+
+  /** Returns how long a download may keep erased files: half of the erasure's margin at most. */
+  private long leaseNanos() {
+    RocksShardStore store = replica.reader().store();
+    return store == null
+        ? 0
+        : Math.min(MAX_ERASURE_DELAY_NANOS, store.deletionDeadline().dividedBy(32).toNanos());
   }
 
   /**

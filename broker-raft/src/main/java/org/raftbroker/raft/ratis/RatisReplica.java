@@ -24,6 +24,7 @@ import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.control.ManagedReplica;
+import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.ratis.SnapshotDirectory.Snapshot;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.replica.Progress;
@@ -96,8 +97,9 @@ final class RatisReplica extends ManagedReplica {
   @Override
   protected void startGroup(List<String> initialVoters) throws IOException {
     logFiles = new LogFiles(logDirectory); // an earlier log may have been set aside
-    if (data.diskMonitor().isLow()) {
-      // The replica may need this space to start.
+    Disk disk = data.diskMonitor();
+    if (disk.freeBytes() < disk.budget().reserveBytes() / 2) {
+      // The replica may need this space to start. A download itself may use half of the reserve.
       DurableFiles.deleteTree(SnapshotDirectory.dispensable(logDirectory));
     }
     RetainedLog found = new RetainedLog(logDirectory);

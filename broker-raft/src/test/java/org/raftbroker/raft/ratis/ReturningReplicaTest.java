@@ -39,6 +39,9 @@ class ReturningReplicaTest {
   private static final RaftConfig SHORT_LOG =
       new RaftConfig(Duration.ofMillis(700), 256 << 10, 96 * MIB, MIB, 200_000, 2, 4 * MIB);
 
+  private static final RaftConfig SLOW_COPY =
+      new RaftConfig(Duration.ofMillis(700), 256 << 10, 96 * MIB, MIB, 200_000, 2, MIB);
+
   @TempDir Path directory;
 
   private final Random random = new Random(1);
@@ -139,14 +142,46 @@ class ReturningReplicaTest {
     }
   }
 
+  /** Regression test: a download kept the source's old snapshot for ten minutes. */
+  @Test
+  void deletionDeadlineEndsTheLeaseOfADownload() throws IOException {
+    StoreConfig soon = new StoreConfig(4 * MIB, 8 * MIB, Duration.ofSeconds(4));
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SLOW_COPY, soon, null)) {
+      cluster.place(List.of(ThreeReplicas.IDS));
+      Subject secret = new Subject("secret");
+      cluster.node("n1").publish(secret, "x".repeat(2_000));
+      publish(cluster, 600);
+      cluster.stop("n3");
+      DurableFiles.deleteTree(directory.resolve("n3"));
+      cluster.start("n3");
+      await().atMost(TIMEOUT).until(() -> downloadedBytes(cluster) > 0);
+      List<File> leased = snapshots("n1", "n2");
+
+      cluster.node("n1").shard(0).delete(secret).join();
+
+      await().atMost(TIMEOUT).until(() -> leased.stream().noneMatch(File::exists));
+      assertThat(downloadedBytes(cluster)).as("the download is still running").isPositive();
+    }
+  }
+
+  private List<File> snapshots(String... ids) {
+    return Stream.of(ids)
+        .map(id -> group(id).resolve("sm").toFile())
+        .flatMap(parent -> Stream.of(parent.listFiles()))
+        .toList();
+  }
+
+  private Path group(String id) {
+    return directory.resolve(id + "/raft/" + RaftGroupHandle.id("test", 0).getUuid());
+  }
+
   private static long downloadedBytes(ThreeReplicas cluster) {
     CatchUpStatus status = cluster.node("n3").shard(0).status().replica().catchUp();
     return status != null && status.isSnapshot() ? status.receivedBytes() : 0;
   }
 
   private Map<String, Object> downloadedFiles() throws IOException {
-    Path download =
-        directory.resolve("n3/raft/" + RaftGroupHandle.id("test", 0).getUuid() + "/tmp/download");
+    Path download = group("n3").resolve("tmp/download");
     File[] files = download.toFile().listFiles((parent, name) -> name.length() == 32);
     return fileKeys(files == null ? List.of() : Stream.of(files).map(File::toPath).toList());
   }

@@ -2,6 +2,7 @@ package org.raftbroker.storage.rocksdb;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -594,6 +595,11 @@ public final class RocksShardStore implements AutoCloseable {
    */
   public long erasedIndex() {
     return garbage.erasedIndex();
+  }
+
+  /** Returns the deletion deadline of the node's stores. Thread-safe. */
+  public Duration deletionDeadline() {
+    return deletionDeadline.inForce();
   }
 
   /** Makes all applied entries survive a crash without a replay of the log. */

@@ -34,10 +34,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.Rejection;
 
-/**
- * Tests disks that fill up with messages or with the files of another program. No node is
- * restarted.
- */
+/** Tests disks that fill up with messages or with the files of another program. */
 @Tag("system")
 @Tag("slow")
 class DiskFullTest {
@@ -177,9 +174,39 @@ class DiskFullTest {
         .isGreaterThan(170L * MIB);
   }
 
+  /** Regression test: a node that started below its reserve deleted its partial snapshot. */
+  @Test
+  void downloadThatUsesPartOfTheReserveSurvivesARestart() throws IOException {
+    LocalCluster cluster = start("raft: {catchUpBytesPerSecond: 2MiB, snapshotEveryBytes: 4MiB}");
+    publishLarge(cluster.client(1), 30);
+    BrokerProcess node = cluster.node(3);
+    node.kill();
+    DirectoryTree.delete(node.place().dataDirectory());
+    node.start();
+    await()
+        .atMost(TIMEOUT)
+        .ignoreException(StatusRuntimeException.class)
+        .until(
+            () ->
+                cluster.replicas(3).stream()
+                    .anyMatch(replica -> replica.getCatchUp().getReceivedBytes() > 14 * MIB));
+    node.kill();
+    disks.fill(3, 90 * MIB);
+
+    node.start();
+
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(node.log()).containsPattern("reusedBytes=[1-9]"));
+  }
+
   private LocalCluster start() {
+    return start("");
+  }
+
+  private LocalCluster start(String settings) {
     return own.start(
-        new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, DISK_MIB));
+        new ClusterSpec(3, 1, settings), directory, place -> disks.onOwnDisk(place, DISK_MIB));
   }
 
   private int publishLarge(NodeClient node, int mebibytes) {
