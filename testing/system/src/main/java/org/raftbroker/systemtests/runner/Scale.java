@@ -74,7 +74,7 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       converter = PositiveNumber.class,
       description =
-          "Messages per second. Default: 5000 of 1 KiB, or 1000 of 16 bytes with --long-transfer.")
+          "Messages per second. Default: 5000 of 1 KiB, or 2000 of 16 bytes with --long-transfer.")
   private @Nullable Integer rate;
 
   @Option(
@@ -126,7 +126,7 @@ public final class Scale implements Callable<Integer> {
     if (transferSeconds != null) {
       var transfer =
           new LongTransfer(
-              Duration.ofSeconds(transferSeconds), transferRate, rate == null ? 1000 : rate);
+              Duration.ofSeconds(transferSeconds), transferRate, rate == null ? 2000 : rate);
       long needed =
           new DiskEstimate(Set.of(ScaleStep.REPLACE_DISK), 0, Duration.ZERO)
               .neededBytes(transfer.storeBytes());

@@ -34,7 +34,7 @@ class ScaleTest {
   /** Regression test: the leader kept 300 bytes of heap per entry until a transfer had ended. */
   @Test
   void heapsStayFlatDuringASlowTransfer() throws Exception {
-    String options = "--long-transfer 60 --rate 2000 --settings 'raft: {snapshotEveryBytes: 1MiB}'";
+    String options = "--long-transfer 60 --settings 'raft: {snapshotEveryBytes: 1MiB}'";
 
     assertThat(run(SCALE + options)).contains("entries/s").endsWith("findings 0: PASS");
   }
