@@ -25,7 +25,7 @@ public record DiskEstimate(Set<ScaleStep> steps, long loadBytesPerSecond, Durati
     double store = (double) fillBytes;
     double peak = 3 * store;
     for (ScaleStep step : steps.stream().sorted().toList()) {
-      double seconds = step.copiesStore() ? store / COPY_BYTES_PER_SECOND : 0;
+      double seconds = transfers(step) * store / COPY_BYTES_PER_SECOND;
       store += loadBytesPerSecond * (step == ScaleStep.ABSENCE ? absence.toSeconds() : seconds);
       peak = Math.max(peak, copies(step) * store);
     }
@@ -39,6 +39,14 @@ public record DiskEstimate(Set<ScaleStep> steps, long loadBytesPerSecond, Durati
       size -= SIZE_STEP;
     }
     return Math.max(0, size);
+  }
+
+  /** Returns the duration of a step, as a multiple of the time to copy the store. */
+  private static int transfers(ScaleStep step) {
+    if (step == ScaleStep.SPLIT) {
+      return 6; // three replicas move in turn, at half the rate, because six nodes share the CPUs
+    }
+    return step.copiesStore() ? 1 : 0;
   }
 
   /** Returns the peak disk usage of a step, as a multiple of the store's size. */
