@@ -52,6 +52,9 @@ public final class LeadershipDriver {
 
   private volatile String lastError = "no transfer target is responding on its gRPC port";
 
+  /** Whether the last transfer was postponed, because a replica was being added. */
+  private volatile boolean awaitsLearner;
+
   // Accessed only by check().
   private final ProgressDeadline deadline;
   private final LeadershipController controller = new LeadershipController();
@@ -97,7 +100,7 @@ public final class LeadershipDriver {
     boolean isCandidate = !isLeader && isCandidate(sample);
     replica.signal(confirmsContact(isCandidate), controller.suspendsHeartbeats());
     serving.observe(isLeader ? replica.voterIds() : List.of(), health);
-    if (isLeader && health.handOver().isPresent()) {
+    if (isLeader && health.handOver().isPresent() && !awaitsLearner) {
       deadline.check(0, "the leadership transfer keeps failing: " + lastError);
     } else {
       deadline.reset();
@@ -145,6 +148,12 @@ public final class LeadershipDriver {
 
   /** Transfers leadership to the first successor that accepts. */
   private Transfer handOver(HandOver wanted) {
+    // Ratis rejects a transfer until a new replica has caught up, which can take hours.
+    RaftMembership group = wanted.cause() == Cause.NOT_PREFERRED ? voters.describe() : null;
+    awaitsLearner = group != null && !group.learners().isEmpty();
+    if (awaitsLearner) {
+      return Transfer.FINISHED;
+    }
     Transfer result = Transfer.FINISHED;
     for (String successor : wanted.successors()) {
       if (!reaches(successor)) {
