@@ -147,6 +147,9 @@ public final class TestShard
   /** Runs on the reading thread after each store read, for example to apply an entry. */
   public volatile Runnable afterRead = () -> {};
 
+  /** The total size of the lists that store reads have returned. */
+  public final AtomicLong listedRows = new AtomicLong();
+
   /** Bounds that were read after a read barrier are returned once this future completes. */
   public volatile CompletableFuture<Boolean> currentBounds = completedFuture(true);
 
@@ -229,6 +232,7 @@ public final class TestShard
             ShardReader.class,
             (self, method, args) -> {
               Object result = method.invoke(store.reader(), args);
+              listedRows.addAndGet(result instanceof List<?> rows ? rows.size() : 0);
               afterRead.run();
               return result;
             });

@@ -1,6 +1,5 @@
 package org.raftbroker.group;
 
-import java.util.Arrays;
 import org.raftbroker.message.Subject;
 
 /**
@@ -38,6 +37,16 @@ public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
     }
     return dueMillis != other.dueMillis
         ? Long.compare(dueMillis, other.dueMillis)
-        : Arrays.compareUnsigned(subject.utf8(), other.subject.utf8());
+        : compareUtf8(subject.name(), other.subject.name());
+  }
+
+  /** Compares names as their UTF-8 encodings compare, which is by code point. */
+  private static int compareUtf8(String one, String other) {
+    for (int i = 0; i < Math.min(one.length(), other.length()); i++) {
+      if (one.charAt(i) != other.charAt(i)) {
+        return Integer.compare(one.codePointAt(i), other.codePointAt(i));
+      }
+    }
+    return Integer.compare(one.length(), other.length());
   }
 }

@@ -72,6 +72,9 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
      */
     @Nullable NavigableSet<SubjectQueue> line;
 
+    /** An upper bound on the due time in the index, which saves an eviction a lookup. */
+    long indexedMillis = Long.MAX_VALUE;
+
     long dueMillis;
     long sequence;
     MemoryBudget.@Nullable Account account;

@@ -147,8 +147,19 @@ final class SubjectScheduler {
             || (shares != null && !shares.hasDueSubject(pending.subject()));
     return isAtFront
         && !isBeyondHorizon(pending.dueMillis(), nowMillis)
-        && !idle.isFull()
+        && (!idle.isFull() || mayDisplace(pending))
         && !busy.isFull();
+  }
+
+  /**
+   * Returns whether an entry may take the memory of a queue that is due later. Leaving it to the
+   * index would mean reading the index again for nearly every message.
+   */
+  private boolean mayDisplace(Pending pending) {
+    NavigableSet<SubjectQueue> due = buckets.get(pending.bucket()).due;
+    return !idle.isOverdrawn()
+        && !due.isEmpty()
+        && pending.dueMillis() < due.last().placement.dueMillis;
   }
 
   private boolean isBeyondHorizon(long dueMillis, long nowMillis) {
@@ -178,6 +189,7 @@ final class SubjectScheduler {
     if (state != null) {
       queue.learn(state, nowMillis);
     }
+    queue.placement.indexedMillis = pending.dueMillis();
     long dueMillis = pending.dueMillis();
     queue.learnSince(
         dueMillis <= horizonMillis(nowMillis) ? Math.min(dueMillis, nowMillis) : dueMillis);
@@ -240,12 +252,7 @@ final class SubjectScheduler {
     bucket.boundary = null;
     for (int i = 0; i < page.size(); i++) {
       Pending pending = page.get(i);
-      boolean hasNoRoom =
-          idle.isFull()
-              && !bucket.due.isEmpty()
-              && i > 0
-              && (idle.isOverdrawn()
-                  || pending.dueMillis() >= bucket.due.first().placement.dueMillis);
+      boolean hasNoRoom = idle.isFull() && !bucket.due.isEmpty() && i > 0 && !mayDisplace(pending);
       if (i == limit || pending.dueMillis() > horizonMillis || hasNoRoom) {
         leaveToIndex(pending);
         return;
@@ -347,15 +354,18 @@ final class SubjectScheduler {
    * in which case the queue keeps its position.
    */
   private boolean evict(SubjectQueue queue) {
-    Pending pending = reader.pending(group, queue.subject);
-    boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
     // Skip the index update if the due time is already exact. Also skip it if the first unsettled
     // message was removed, because the update would be rejected.
-    if (isExact || queue.isRemoved(queue.cursor.lowWatermark())) {
-      drop(queue);
-      Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
-      return true;
+    boolean isRemoved = queue.isRemoved(queue.cursor.lowWatermark());
+    if (isRemoved || queue.placement.indexedMillis >= queue.placement.dueMillis) {
+      Pending pending = reader.pending(group, queue.subject);
+      if (isRemoved || pending == null || pending.dueMillis() >= queue.placement.dueMillis) {
+        drop(queue);
+        Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
+        return true;
+      }
     }
+    queue.placement.indexedMillis = Long.MAX_VALUE;
     steps.propose(queue, Step.schedule(queue.subject, queue.head(), queue.placement.dueMillis));
     count(queue, busy, queue.heapBytes());
     return false;

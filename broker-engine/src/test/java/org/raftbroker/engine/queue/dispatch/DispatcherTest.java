@@ -654,6 +654,29 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
+  /** Regression test: with a full memory budget, nearly every job read a page of the index. */
+  @Test
+  void backlogBeyondTheMemoryBudgetReadsFewRowsPerJob() {
+    create(settings());
+    int subjects = 1_500;
+    for (int round = 0; round < 2; round++) {
+      for (int from = 0; from < subjects; from += 100) {
+        leader.publish(IntStream.range(from, from + 100).mapToObj(n -> "s." + n));
+        leader.moveClock(Duration.ofMillis(5));
+      }
+    }
+    leader.listedRows.set(0);
+
+    TestWorker worker = new TestWorker(16);
+    for (int jobs = 0; jobs < 2 * subjects; ) {
+      List<Lease> batch = worker.nextRun();
+      batch.forEach(lease -> worker.send(lease, ACK));
+      jobs += batch.size();
+    }
+
+    assertThat(leader.listedRows.get() / (2.0 * subjects)).isLessThan(20);
+  }
+
   @Test
   void tenantWithManySubjectsDoesNotDelayOtherTenants() {
     create(settings().setFairnessDepth(2));
