@@ -13,8 +13,10 @@ import static org.raftbroker.config.ConfigSection.MIB;
  * @param store the stores' caches of subjects and cursors
  * @param groups the subjects and leases of consumer groups
  * @param payloads messages on their way to workers
- * @param archive batches on their way to the databases
+ * @param archive batches on their way to the databases, and the subjects that await eviction
+ * @param snapshots metadata changes on their way to PostgreSQL
  * @param archiveReads responses on their way from Cassandra
+ * @param readAhead archived messages that were read before they were requested
  * @param connections the state of idle connections
  * @param calls open calls and their buffered requests, which are partly in direct memory
  * @param responses unread responses, which are in direct memory only
@@ -25,7 +27,9 @@ public record MemoryPlan(
     long groups,
     long payloads,
     long archive,
+    long snapshots,
     long archiveReads,
+    long readAhead,
     long connections,
     long calls,
     long responses) {
@@ -33,8 +37,10 @@ public record MemoryPlan(
   private static final int STORE = 28;
   private static final int GROUPS = 24;
   private static final int PAYLOADS = 16;
-  private static final int ARCHIVE = 28;
-  private static final int ARCHIVE_READS = 12;
+  private static final int ARCHIVE = 22;
+  private static final int SNAPSHOTS = 8;
+  private static final int ARCHIVE_READS = 8;
+  private static final int READ_AHEAD = 12;
   private static final int CONNECTIONS = 24;
   private static final int CALLS = 44;
 
@@ -45,19 +51,21 @@ public record MemoryPlan(
    *     full collection
    */
   public static MemoryPlan of(long heapBytes, long oldBytes, long settings, boolean hasArchive) {
-    int archive = hasArchive ? ARCHIVE : 0;
-    int archiveReads = hasArchive ? ARCHIVE_READS : 0;
+    int tier = hasArchive ? ARCHIVE + SNAPSHOTS + ARCHIVE_READS + READ_AHEAD : 0;
     long counted = Math.min(settings, maxAdvisableSettings(heapBytes, oldBytes));
     long unit =
         (plannedBytes(heapBytes, oldBytes) - counted)
-            / (STORE + GROUPS + PAYLOADS + archive + archiveReads + CONNECTIONS + CALLS);
+            / (STORE + GROUPS + PAYLOADS + tier + CONNECTIONS + CALLS);
+    long tierUnit = hasArchive ? unit : 0;
     return new MemoryPlan(
         settings,
         STORE * unit,
         GROUPS * unit,
         PAYLOADS * unit,
-        archive * unit,
-        archiveReads * unit,
+        ARCHIVE * tierUnit,
+        SNAPSHOTS * tierUnit,
+        ARCHIVE_READS * tierUnit,
+        READ_AHEAD * tierUnit,
         CONNECTIONS * unit,
         CALLS * unit,
         heapBytes / 4);

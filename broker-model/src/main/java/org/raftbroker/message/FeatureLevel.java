@@ -27,11 +27,14 @@ public final class FeatureLevel {
   /** The level of release 1.4, which adds atomic appends and a journal of all messages. */
   public static final int STREAMS = 5;
 
+  /** The level of release 1.5, which adds incremental metadata snapshots. */
+  public static final int INCREMENTAL = 6;
+
   private FeatureLevel() {}
 
   /** Returns the highest level that this binary can read and write. */
   public static int supported() {
-    return STREAMS;
+    return INCREMENTAL;
   }
 
   /**

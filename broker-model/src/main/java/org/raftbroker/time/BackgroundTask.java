@@ -17,7 +17,11 @@ import org.slf4j.event.Level;
  *
  * <p>A task has a <em>problem</em> if it has been failing for {@link #GRACE_PERIOD}, if it recently
  * hit a bug, or if no step has finished within its timeout. The timeout also detects a task that is
- * no longer scheduled. Thread-safe; no lock is held while a step runs.
+ * no longer scheduled.
+ *
+ * <p>Some tasks need several steps for one outcome, such as a saved snapshot, so a successful step
+ * proves little. Such a task has a {@linkplain #withDeadline deadline}, and also has a problem if
+ * its next outcome is overdue. Thread-safe; no lock is held while a step runs.
  */
 public final class BackgroundTask {
   private static final Logger log = LoggerFactory.getLogger(BackgroundTask.class);
@@ -45,9 +49,11 @@ public final class BackgroundTask {
 
   // Guarded by this.
   private Duration timeout = DEFAULT_TIMEOUT;
+  private @Nullable Duration deadline;
   private long finishedNanos;
   private long succeededNanos;
   private @Nullable Throwable failure;
+  private @Nullable Throwable failureSinceOutcome;
   private long failingSinceNanos;
   private @Nullable Throwable bug;
   private long bugNanos;
@@ -71,6 +77,21 @@ public final class BackgroundTask {
   public synchronized BackgroundTask withTimeout(Duration maximum) {
     timeout = maximum;
     return this;
+  }
+
+  /**
+   * Sets the maximum interval between calls of {@link #onOutcome}, and returns this task. From then
+   * on, only these calls count as success.
+   */
+  public synchronized BackgroundTask withDeadline(Duration maximum) {
+    deadline = maximum;
+    return this;
+  }
+
+  /** Records that the task has achieved its purpose, or that it has nothing to do on this node. */
+  public synchronized void onOutcome() {
+    succeededNanos = tasks.nanoTime();
+    failureSinceOutcome = null;
   }
 
   /** Runs a step on the calling thread, and returns whether it succeeded. Never throws. */
@@ -103,7 +124,7 @@ public final class BackgroundTask {
 
   private synchronized void succeeded() {
     finishedNanos = tasks.nanoTime();
-    succeededNanos = finishedNanos;
+    succeededNanos = deadline == null ? finishedNanos : succeededNanos;
     failure = null;
   }
 
@@ -118,6 +139,7 @@ public final class BackgroundTask {
       failingSinceNanos = finishedNanos;
     }
     failure = cause;
+    failureSinceOutcome = cause;
     if (isBug(thrown)) {
       reportBug(cause);
     } else {
@@ -159,7 +181,7 @@ public final class BackgroundTask {
     return name;
   }
 
-  /** Returns the time since the last successful step, or since the task was registered. */
+  /** Returns the time since the last success, or since the task was registered. */
   public synchronized Duration sinceSuccess() {
     return since(succeededNanos);
   }
@@ -172,15 +194,23 @@ public final class BackgroundTask {
     }
     if (failure != null && hasPassed(GRACE_PERIOD, failingSinceNanos)) {
       return "background task %s has been failing for %s s: %s"
+          .formatted(label, since(failingSinceNanos).toSeconds(), describe(failure));
+    }
+    if (deadline != null && hasPassed(deadline, succeededNanos)) {
+      return "background task %s is overdue: it has not succeeded for %s s%s"
           .formatted(
               label,
-              since(failingSinceNanos).toSeconds(),
-              Objects.requireNonNullElse(failure.getMessage(), failure.getClass().getSimpleName()));
+              sinceSuccess().toSeconds(),
+              failureSinceOutcome == null ? "" : "; last error: " + describe(failureSinceOutcome));
     }
     return bug == null || hasPassed(REPORT_PERIOD, bugNanos)
         ? null
         : "background task %s failed with %s; see the node's log"
             .formatted(label, bug.getClass().getSimpleName());
+  }
+
+  private static String describe(Throwable cause) {
+    return Objects.requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
   }
 
   /** Logs a new problem at WARN, a persistent one at ERROR, and the recovery at INFO. */

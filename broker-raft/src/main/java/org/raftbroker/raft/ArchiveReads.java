@@ -69,29 +69,42 @@ final class ArchiveReads {
    * the range.
    */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes) {
-    ArchiveQuery query = ArchiveQuery.from(reader, subject, fromId, now());
-    if (query.expected().isEmpty()) {
-      return completedFuture(new MessageRange(List.of(), query.toId()));
+    return shared(subject)
+        .readAhead()
+        .read(subject, fromId, maxBytes, bytes -> start(subject, fromId, bytes));
+  }
+
+  private ReadAheadCache.Read start(Subject subject, long fromId, int maxBytes) {
+    ArchiveQuery whole = ArchiveQuery.from(reader, subject, fromId, now());
+    if (whole.expected().isEmpty()) {
+      return new ReadAheadCache.Read(
+          completedFuture(new MessageRange(List.of(), whole.toId())), whole.toId());
     }
-    return SharedArchive.rejecting(
-            archive(subject)
-                .read(subject, query.fromId(), query.toId(), maxBytes)
-                .exceptionallyCompose(failure -> withoutDamaged(query, maxBytes, failure)))
-        .thenCompose(response -> check(query, response));
+    ArchiveQuery.Sized sized = whole.sized(reader, maxBytes);
+    ArchiveQuery query = sized.query();
+    return new ReadAheadCache.Read(
+        SharedArchive.rejecting(
+                archive(subject)
+                    .read(subject, query.fromId(), query.toId(), maxBytes, sized.size())
+                    .exceptionallyCompose(failure -> withoutDamaged(query, maxBytes, failure)))
+            .thenCompose(response -> check(query, response)),
+        query.toId());
   }
 
   /**
    * Retries a failed read, stopping before the corrupt message, which is then treated as lost. This
-   * requires the log to record that the message exists. Otherwise the failure is propagated,
+   * requires the log to record that the message exists. Otherwise the read that starts at it fails,
    * because omitting the message would make it look expired.
    */
   private CompletableFuture<MessageRange> withoutDamaged(
       ArchiveQuery query, int maxBytes, Throwable failure) {
-    return failure.getCause() instanceof DamagedMessageException damaged
-            && query.requires(damaged.id(), now())
-        ? archive(query.subject())
-            .readIntact(query.subject(), query.fromId(), damaged.id(), maxBytes)
-        : CompletableFuture.failedFuture(failure);
+    if (!(failure.getCause() instanceof DamagedMessageException damaged)) {
+      return CompletableFuture.failedFuture(failure);
+    }
+    long toId = query.requires(damaged.id(), now()) ? damaged.id() : damaged.id() - 1;
+    return toId < query.fromId()
+        ? CompletableFuture.failedFuture(failure)
+        : archive(query.subject()).readIntact(query.subject(), query.fromId(), toId, maxBytes);
   }
 
   private CompletableFuture<MessageRange> check(ArchiveQuery query, MessageRange response) {
@@ -168,6 +181,10 @@ final class ArchiveReads {
   }
 
   private Archive archive(Subject subject) {
+    return shared(subject).archive();
+  }
+
+  private SharedArchive shared(Subject subject) {
     SharedArchive archive = shared.archive();
     if (archive == null) {
       throw new BrokerException(
@@ -177,7 +194,7 @@ final class ArchiveReads {
                   + " (archive.enabled)",
               subject));
     }
-    return archive.archive();
+    return archive;
   }
 
   private long now() {

@@ -355,6 +355,10 @@ public final class LocalReplica implements ShardQueries {
   }
 
   private CompletableFuture<Long> searchByTime(Subject subject, long timeMillis) {
+    SubjectState state = reader.subject(subject);
+    if (state != null && state.head().millis() < timeMillis) {
+      return CompletableFuture.completedFuture(state.lastId() + 1);
+    }
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
     return evictedId < reader.firstId(subject)

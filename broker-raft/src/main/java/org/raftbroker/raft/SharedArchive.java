@@ -17,7 +17,7 @@ import org.raftbroker.storage.ArchiveState;
  * @param maxBacklogBytes maximum total size of unarchived frames across all shards; a shard that
  *     reaches its share stops assigning IDs
  */
-public record SharedArchive(Archive archive, long maxBacklogBytes) {
+public record SharedArchive(Archive archive, long maxBacklogBytes, ReadAheadCache readAhead) {
   /** Returns an error if the shard is not yet open for writes, or null otherwise. */
   @Nullable BrokerException notOpen(int shard, ArchiveState state) {
     return state.open()

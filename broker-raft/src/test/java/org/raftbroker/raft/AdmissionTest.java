@@ -334,6 +334,7 @@ final class AdmissionTest {
             (self, method, arguments) -> {
               throw new AssertionError("a write must not access the archive");
             });
-    return new SharedArchive((Archive) unreachable, 1_000);
+    return new SharedArchive(
+        (Archive) unreachable, 1_000, new ReadAheadCache(1 << 20, new ManualScheduler()));
   }
 }

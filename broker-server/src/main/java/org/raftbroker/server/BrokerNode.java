@@ -218,7 +218,8 @@ public final class BrokerNode {
     groups = new GroupService(leaders, clock);
     retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
     sweepers = new Sweepers(ratis.shards(), clock, scheduler);
-    applied = ApplyListener.all(delivery, dispatchers, matches, sweepers, int32Limit);
+    ApplyListener tier = sharedStorage == null ? ApplyListener.all() : sharedStorage;
+    applied = ApplyListener.all(delivery, dispatchers, matches, sweepers, int32Limit, tier);
     controlPlane =
         new ControlPlane(
             config,
@@ -438,7 +439,8 @@ public final class BrokerNode {
     clock.start(maintenance);
     ratis.start(applied);
     if (sharedStorage != null) {
-      sharedStorage.start(ratis, controlPlane.editor(), clock::millis, metrics);
+      sharedStorage.start(
+          ratis, controlPlane.editor(), clock::millis, stores.deletionDeadline()::inForce, metrics);
     }
     delivery.start();
     dispatchers.start();

@@ -6,9 +6,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveContext;
 import org.raftbroker.raft.archive.ArchiveObserver;
@@ -26,6 +29,7 @@ import org.raftbroker.server.restore.HistoryCheck;
 import org.raftbroker.server.restore.MetadataSnapshots;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardPhase;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.storage.cassandra.CassandraArchive;
@@ -36,7 +40,7 @@ import org.raftbroker.time.Scheduler;
  * The databases that all nodes share, and the archiver that writes to them. The thread that owns
  * the node starts and stops this component. Its methods work even while a database is down.
  */
-final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
+final class SharedStorage implements StorageAdmin.Databases, ApplyListener, AutoCloseable {
   private final NodeConfig config;
   private final CurrentMap map;
   private final Scheduler snapshots;
@@ -45,6 +49,7 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
   private final PostgresCatalog catalog;
   private volatile @Nullable Archiver archiver;
   private volatile @Nullable HistoryCheck history;
+  private volatile @Nullable MetadataSnapshots metadata;
 
   // The storage checks in progress, shared by concurrent callers. Guarded by this.
   private @Nullable CompletableFuture<List<StorageCheck>> checking;
@@ -70,12 +75,19 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
 
   /** Returns the archive interface used by the shards. */
   SharedArchive forShards() {
-    return new SharedArchive(archive, config.archive().maxBacklogBytes());
+    return new SharedArchive(
+        archive,
+        config.archive().maxBacklogBytes(),
+        new ReadAheadCache(config.memory().readAhead(), checks));
   }
 
   /** Starts archiving the shards that this node leads. */
   void start(
-      RatisNode ratis, MapEditor editor, LongSupplier clockMillis, ArchiveObserver observer) {
+      RatisNode ratis,
+      MapEditor editor,
+      LongSupplier clockMillis,
+      Supplier<Duration> deletionDeadline,
+      ArchiveObserver observer) {
     var check =
         new HistoryCheck(
             ratis.shards(),
@@ -84,14 +96,18 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
             Waiter.SYSTEM);
     history = check;
     snapshots.repeat("history-check", Duration.ZERO, HistoryCheck.PERIOD, check::step);
-    var metadata =
+    var saver =
         new MetadataSnapshots(
             ratis.shards(),
             catalog,
             check,
             () -> map.map().archiveId(),
+            new MetadataSnapshots.Limits(
+                config.memory().snapshots(), config.archive().interval(), deletionDeadline),
             clockMillis,
-            Waiter.SYSTEM);
+            Waiter.SYSTEM,
+            snapshots.tasks());
+    metadata = saver;
     ArchiveContext context =
         new ArchiveContext(
             archive,
@@ -100,7 +116,7 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
             config.archive(),
             config.memory().archive(),
             check::mayWrite,
-            metadata::logMillis,
+            saver::logMillis,
             () -> map.isKnown() ? map.map().backupMillis() : Long.MAX_VALUE,
             ratis::localCopyBytes,
             clockMillis,
@@ -109,7 +125,15 @@ final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
     Archiver started = new Archiver(ratis.shards(), context, checks.tasks());
     archiver = started;
     started.start();
-    metadata.start(snapshots);
+    saver.start(snapshots);
+  }
+
+  @Override
+  public void onChanged(int shard, Changes changes) {
+    MetadataSnapshots saver = metadata;
+    if (saver != null) {
+      saver.onChanged(shard, changes);
+    }
   }
 
   private Ownership ownership(MapEditor editor) {

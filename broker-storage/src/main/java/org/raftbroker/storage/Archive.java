@@ -104,14 +104,27 @@ public interface Archive extends AutoCloseable {
    * @param fromId the first ID to read, at least 1; it need not exist
    * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if
    *     it alone is larger
+   * @param size affects only the number of queries and the memory that they reserve
    */
-  CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes);
+  CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size);
+
+  default CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, long toId, int maxBytes) {
+    return read(subject, fromId, toId, maxBytes, RangeSize.UNKNOWN);
+  }
 
   /**
    * Works like {@link #read}, but omits a message instead of failing with a {@link
    * DamagedMessageException}.
    */
-  CompletableFuture<MessageRange> readIntact(Subject subject, long fromId, long toId, int maxBytes);
+  CompletableFuture<MessageRange> readIntact(
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size);
+
+  default CompletableFuture<MessageRange> readIntact(
+      Subject subject, long fromId, long toId, int maxBytes) {
+    return readIntact(subject, fromId, toId, maxBytes, RangeSize.UNKNOWN);
+  }
 
   /**
    * Searches an ID range for the last message published before {@code timeMillis}, and returns that

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Changes.SizeMark;
 
 /**
  * One read of evicted messages: which IDs to request from the archive, and which of them the
@@ -13,6 +14,9 @@ import org.raftbroker.message.Subject;
  */
 public record ArchiveQuery(Subject subject, long fromId, long toId, List<EvictedRange> expected) {
   private static final int MAX_RANGES = 256;
+
+  /** Two size marks can each be one interval and one frame away from the ends of a read. */
+  private static final long MAX_EXCESS_BYTES = 4 * SizeMark.BYTES;
 
   public ArchiveQuery {
     expected = List.copyOf(expected);
@@ -66,6 +70,27 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         Math.max(fromId, expected.get(0).fromId()),
         expected.get(expected.size() - 1).toId(),
         expected);
+  }
+
+  /**
+   * A query that is cut to about the size of one read.
+   *
+   * @param size unknown if the size marks are far apart, as after a restore from the databases
+   */
+  public record Sized(ArchiveQuery query, RangeSize size) {}
+
+  /** Cuts this query shortly after the given number of bytes. May access the disk. */
+  public Sized sized(TierReader reader, int maxBytes) {
+    List<SizeMark> marks = maxBytes <= 1 ? List.of() : reader.sizeMarks(subject, fromId, maxBytes);
+    if (marks.isEmpty()) {
+      return new Sized(this, RangeSize.UNKNOWN);
+    }
+    SizeMark first = marks.get(0);
+    SizeMark last = marks.get(1);
+    long bytes = last.publishedBytes() - first.publishedBytes();
+    return bytes > maxBytes + MAX_EXCESS_BYTES || last.id() < fromId
+        ? new Sized(this, RangeSize.UNKNOWN)
+        : new Sized(upTo(last.id()), RangeSize.within(bytes, last.id() - first.id()));
   }
 
   /** Returns this query truncated at the given ID. */

@@ -30,7 +30,9 @@ public enum LegacyFormat {
   /** The expiry index does not record where the message log has the frame. */
   EXPIRY_WITHOUT_POSITION(FeatureLevel.STREAMS),
   /** The journal drops its oldest rows at a fixed size, whether or not their messages remain. */
-  FIXED_SIZE_JOURNAL(FeatureLevel.STREAMS);
+  FIXED_SIZE_JOURNAL(FeatureLevel.STREAMS),
+  /** Each metadata snapshot is a full scan, without deltas. */
+  FULL_METADATA_SNAPSHOTS(FeatureLevel.INCREMENTAL);
 
   /**
    * The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid

@@ -31,4 +31,27 @@ public record MessageRange(List<StoredMessage> messages, long completeTo) {
   public boolean isShortOf(long head) {
     return messages.isEmpty() && completeTo < head;
   }
+
+  /**
+   * Returns the messages from an ID on, until their frames add up to {@code maxBytes}, but at least
+   * one if there is any.
+   */
+  public MessageRange slice(long fromId, int maxBytes) {
+    int from = 0;
+    for (int to = messages.size(); from < to; ) {
+      int middle = (from + to) >>> 1;
+      if (messages.get(middle).id() < fromId) {
+        from = middle + 1;
+      } else {
+        to = middle;
+      }
+    }
+    int end = from;
+    for (long bytes = 0; end < messages.size() && bytes < Math.max(1, maxBytes); end++) {
+      bytes += messages.get(end).frame().length;
+    }
+    return new MessageRange(
+        messages.subList(from, end),
+        end < messages.size() ? messages.get(end).id() - 1 : Math.max(knownHead(), fromId - 1));
+  }
 }

@@ -1,5 +1,6 @@
 package org.raftbroker.storage;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -13,12 +14,26 @@ import org.raftbroker.retention.Recovery;
  */
 public interface RecoveryTables {
   /**
-   * A metadata snapshot.
+   * A metadata snapshot: the pages of a full scan (the <em>base</em>), followed by deltas.
    *
    * @param takenAtMillis when the snapshot ended; it contains no later change
    * @param pages the SHA-256 of each page, in order
+   * @param baseId a unique ID of the scan; 0 if no delta can follow it
+   * @param deltas the number of deltas
+   * @param header the page that replaces the first page; empty if the base ID is 0
    */
-  record Snapshot(HashRange range, long takenAtMillis, List<String> pages) {}
+  record Snapshot(
+      HashRange range,
+      long takenAtMillis,
+      List<String> pages,
+      long baseId,
+      int deltas,
+      ByteString header) {
+    /** Creates a snapshot without deltas, which earlier releases can read too. */
+    public Snapshot(HashRange range, long takenAtMillis, List<String> pages) {
+      this(range, takenAtMillis, pages, 0, 0, ByteString.EMPTY);
+    }
+  }
 
   /**
    * Records that a shard has a leader; returns false if the catalog records a different incarnation
@@ -40,8 +55,21 @@ public interface RecoveryTables {
 
   void putPage(HashRange range, String sha256, byte[] content);
 
-  /** Replaces a range's snapshot, after its pages were written. */
+  /** Returns whether the tables have been migrated to feature level 6, which adds deltas. */
+  boolean supportsDeltas();
+
+  /** Writes a delta. The deltas of each base are numbered from 0. */
+  void putDelta(HashRange range, long baseId, int sequence, byte[] content);
+
+  /**
+   * Replaces a range's snapshot, after its pages and deltas were written. Fails if another leader
+   * has deleted any of them. A new base deletes all others except for the previous base, which a
+   * recovery drill may be reading.
+   */
   void save(Snapshot snapshot, Incarnation incarnation);
+
+  /** Deletes all pages and deltas of other bases, unless the snapshot has been replaced. */
+  void deleteUnused(Snapshot saved, Incarnation incarnation);
 
   /** Deletes a range's snapshots of the history that a recovery has discarded. */
   void discardSnapshots(HashRange range, Recovery recovery);
@@ -58,10 +86,16 @@ public interface RecoveryTables {
   List<Snapshot> snapshots();
 
   /**
-   * Returns a snapshot page. Fails if the page was deleted, which can happen once two newer
-   * snapshots have been saved.
+   * Returns a snapshot page. Fails if the page was deleted, which can happen soon after a newer
+   * base was saved.
    */
   byte[] page(HashRange range, String sha256);
+
+  /**
+   * Returns the next few megabytes of a snapshot's deltas, but at least one. Fails like {@link
+   * #page}.
+   */
+  List<byte[]> deltas(Snapshot snapshot, int fromSequence);
 
   void recordRecovery(long timeMillis, long skippedIds);
 

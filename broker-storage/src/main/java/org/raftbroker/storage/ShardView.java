@@ -2,6 +2,7 @@ package org.raftbroker.storage;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -59,6 +60,14 @@ public interface ShardView extends MetadataView, GroupView {
 
   /** Returns the groups whose scan for pre-existing work is incomplete, in name order. */
   List<Group> searchingGroups();
+
+  /**
+   * Returns those of the subjects in which a group has neither a cursor nor pending work. Reads all
+   * rows between the first and the last subject, so they should be adjacent.
+   *
+   * @param subjects subjects in name order
+   */
+  Set<Subject> untouched(Group group, List<Subject> subjects);
 
   /** See {@link SubjectReader#subjects}. */
   List<KnownSubject> subjects(String prefix, String afterName, int limit);

@@ -36,6 +36,13 @@ public interface TierReader extends SubjectReader {
    */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
+  /**
+   * Returns two size marks that enclose at least the given number of bytes from an ID on. The start
+   * of the subject stands in for a missing first mark, and its head for a missing last mark. Empty
+   * if the subject does not exist.
+   */
+  List<Changes.SizeMark> sizeMarks(Subject subject, long fromId, long bytes);
+
   /** Returns the evicted range that contains an ID, or null if there is none. */
   default @Nullable EvictedRange evictedRange(Subject subject, long id) {
     return evictedRanges(subject, id, 1).stream()

@@ -76,6 +76,7 @@ final class EntryEdits {
   /** Returns a subject's state, or null if it has none. A deleted subject still has a state. */
   @Nullable SubjectState known(Subject subject) {
     SubjectState state = subjects.get(subject);
+    state = state == null ? work.scanned(subject) : state;
     return state == null ? view.subject(subject) : state;
   }
 

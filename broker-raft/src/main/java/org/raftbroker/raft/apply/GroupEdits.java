@@ -2,10 +2,12 @@ package org.raftbroker.raft.apply;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -55,6 +57,7 @@ final class GroupEdits implements GroupView {
   // Caches reads from the view, because many messages in an entry share a subject.
   private final Map<Subject, List<Group>> groupsBySubject = new HashMap<>();
   private final Map<CursorKey, Optional<Pending>> storedPending = new HashMap<>();
+  private final Set<CursorKey> untouched = new HashSet<>();
 
   /** A group's mutable {@link Progress} while an entry is being applied. */
   static final class Counts {
@@ -128,8 +131,21 @@ final class GroupEdits implements GroupView {
   /** Returns a cursor; after changing it, the caller must {@link #put} it. */
   @Override
   public Cursor cursor(Group group, Subject subject) {
-    Cursor changed = cursors.get(new CursorKey(group.epoch(), subject));
-    return changed == null ? view.cursor(group, subject) : changed;
+    CursorKey key = new CursorKey(group.epoch(), subject);
+    Cursor changed = cursors.get(key);
+    if (changed != null) {
+      return changed;
+    }
+    return untouched.contains(key) ? new Cursor() : view.cursor(group, subject);
+  }
+
+  /** Saves the lookups for adjacent subjects, given in name order, that are new to a group. */
+  void prefetch(Group group, List<Subject> subjects) {
+    for (Subject subject : view.untouched(group, subjects)) {
+      CursorKey key = new CursorKey(group.epoch(), subject);
+      untouched.add(key);
+      storedPending.put(key, Optional.empty());
+    }
   }
 
   void put(Group group, Subject subject, Cursor cursor) {

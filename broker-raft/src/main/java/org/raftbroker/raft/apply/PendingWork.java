@@ -40,7 +40,9 @@ final class PendingWork {
    * The number of subjects scanned per entry, chosen so that a scan takes a few milliseconds. Must
    * be identical on all replicas.
    */
-  static final int SEARCHED_SUBJECTS = 2_000;
+  static final int SEARCHED_SUBJECTS = 500;
+
+  private static final int LEGACY_SEARCHED_SUBJECTS = 2_000;
 
   /**
    * The number of timers that one entry deletes individually; the leader removes the rest. Must be
@@ -60,14 +62,20 @@ final class PendingWork {
   private final Map<CursorKey, Group> woken = new LinkedHashMap<>();
   // The open IDs that each cursor has charged to the ID budget.
   private final Map<CursorKey, Long> retainedIds = new HashMap<>();
+  // The states that the scans have read, as they were before the entry.
+  private final Map<Subject, SubjectState> scanned = new HashMap<>();
   private long idBudget = MAX_RETAINED_IDS;
-  private int searchBudget = SEARCHED_SUBJECTS;
+  private int searchBudget;
   private int timerBudget = MAX_REMOVED_TIMERS;
 
   PendingWork(ShardView view, GroupEdits edits, long nowMillis) {
     this.view = view;
     this.edits = edits;
     this.nowMillis = nowMillis;
+    this.searchBudget =
+        LegacyRule.LONG_SCAN_STEPS.appliesAt(view.level())
+            ? LEGACY_SEARCHED_SUBJECTS
+            : SEARCHED_SUBJECTS;
   }
 
   /**
@@ -367,7 +375,9 @@ final class PendingWork {
     changed.forEach((subject, state) -> found(group, subject, state));
     for (String prefix : group.prefixes()) { // sorted and disjoint, so one position serves all
       List<KnownSubject> page = view.subjects(prefix, counts.searchedName, searchBudget);
+      edits.prefetch(group, page.stream().map(KnownSubject::subject).toList());
       for (KnownSubject known : page) {
+        scanned.put(known.subject(), known.state());
         found(group, known.subject(), changed.getOrDefault(known.subject(), known.state()));
         counts.searchedName = known.subject().name();
       }
@@ -396,6 +406,11 @@ final class PendingWork {
 
   private void wake(Group group, Subject subject) {
     woken.putIfAbsent(new CursorKey(group.epoch(), subject), group);
+  }
+
+  /** Returns a subject's state before the entry, if a scan has read it. */
+  @Nullable SubjectState scanned(Subject subject) {
+    return scanned.get(subject);
   }
 
   /**

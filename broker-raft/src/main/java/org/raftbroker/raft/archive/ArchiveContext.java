@@ -10,7 +10,7 @@ import org.raftbroker.storage.Catalog;
 /**
  * Dependencies shared by a node's archivers.
  *
- * @param heapBytes the heap budget for the batches of all shards
+ * @param heapBytes the heap budget for the batches and the eviction candidates of all shards
  * @param mayWrite whether a shard's log is known to contain everything that the databases contain;
  *     throws an {@code ArchiveException} if a database prevents the comparison
  * @param snapshotMillis for a shard, the log time before which its metadata snapshot records all
@@ -32,6 +32,14 @@ public record ArchiveContext(
     LongSupplier clockMillis,
     Waiter waiter,
     ArchiveObserver observer) {
+  long candidateBytes() {
+    return heapBytes / 4;
+  }
+
+  long batchBytes() {
+    return heapBytes - candidateBytes();
+  }
+
   long nanoTime() {
     return waiter.nanoTime();
   }

@@ -1,12 +1,16 @@
 package org.raftbroker.raft.archive;
 
+import java.time.Duration;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.RetentionPlan;
@@ -15,7 +19,8 @@ import org.raftbroker.storage.SubjectState;
 
 /**
  * Evicts archived messages from the nodes' disks, but only after reading each message back from the
- * archive. It cycles through a shard's subjects and evicts their oldest messages:
+ * archive. It makes passes over the subjects that have local copies, and evicts their oldest
+ * messages:
  *
  * <ol>
  *   <li>messages that are older than the local retention and that no group needs;
@@ -26,59 +31,151 @@ import org.raftbroker.storage.SubjectState;
  * <p>Messages that will expire are evicted after a day in any case, because the store would not
  * remove them when they do.
  *
+ * <p>Passes are a quarter of the local retention apart, so that one query verifies a run of a
+ * subject's messages, unless the shard may have exceeded its budget.
+ *
  * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
 final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
   /**
-   * The delay between eviction passes, as a multiple of the time that the previous pass spent
+   * The minimum delay between passes, as a multiple of the time that the previous pass spent
    * scanning for messages to evict.
    */
   private static final int PAUSE_FACTOR = 30;
+
+  private static final int PASSES_PER_RETENTION = 4;
+  private static final Duration MAX_PASS_INTERVAL = Duration.ofHours(1);
+
+  /**
+   * The interval between passes over all subjects, in case the list of candidates has missed one.
+   */
+  private static final Duration FULL_PASS_INTERVAL = Duration.ofDays(1);
+
+  /** Heap usage of a candidate, excluding its name. */
+  private static final int CANDIDATE_BYTES = 112;
 
   private final ReplicatedShard shard;
   private final ShardReader reader;
   private final ArchiveContext context;
   private final Resynchronizer resynchronizer;
 
+  private final Runnable onOutcome;
+
+  // The subjects for the next pass, or null if they do not fit into memory or are unknown.
+  private @Nullable Set<Subject> candidates;
+  private long candidateBytes;
+
   private @Nullable SubjectCursor subjects;
   private long searchNanos;
+  private long earliestPassNanos;
   private long nextPassNanos;
+  private long nextFullPassNanos;
+  private boolean hasPassFailed;
+  private int failedPasses;
 
   // The size of the shard's local messages, as measured by the previous pass and by the current
   // pass so far.
   private long localBytes;
   private long countedBytes;
+  private long addedBytes;
   private int passesOverBudget;
 
-  Evictor(ReplicatedShard shard, ArchiveContext context, Resynchronizer resynchronizer) {
+  /**
+   * @param onOutcome is told that messages were evicted, or that none are due
+   */
+  Evictor(
+      ReplicatedShard shard,
+      ArchiveContext context,
+      Resynchronizer resynchronizer,
+      Runnable onOutcome) {
+    this.onOutcome = onOutcome;
     this.shard = shard;
     this.reader = shard.reader();
     this.context = context;
     this.nextPassNanos = context.nanoTime();
+    this.earliestPassNanos = nextPassNanos;
     this.resynchronizer = resynchronizer;
   }
 
+  /** Records that messages are about to be archived, after which they can be evicted. */
+  void onWritten(List<BacklogRange> runs) {
+    for (BacklogRange run : runs) {
+      addCandidate(run.subject());
+      addedBytes += run.bytes();
+    }
+  }
+
+  private void addCandidate(Subject subject) {
+    if (candidates != null && candidates.add(subject)) {
+      candidateBytes += CANDIDATE_BYTES + subject.name().length();
+      // The current pass holds as many again.
+      if (candidateBytes > context.candidateBytes() / 2 / shard.range().modulus()) {
+        candidates = null;
+      }
+    }
+  }
+
   StepResult step() throws InterruptedException {
-    boolean isDue = subjects != null || context.nanoTime() - nextPassNanos >= 0;
-    if (!isDue
-        || context.archive().replicationShortfall() != null
-        || !resynchronizer.areRepairsDurable()) {
+    if (subjects == null && !isPassDue()) {
+      reportProgress();
       return StepResult.IDLE;
     }
-    SubjectCursor cursor = subjects == null ? new SubjectCursor(reader) : subjects;
+    if (context.archive().replicationShortfall() != null || !resynchronizer.areRepairsDurable()) {
+      return StepResult.IDLE;
+    }
+    SubjectCursor cursor = subjects == null ? beginPass() : subjects;
     subjects = cursor;
     LocalBatch batch = nextBatch(cursor);
-    if (resynchronizer.verify(batch) && resynchronizer.areRepairsDurable()) {
-      context.proposals(shard).proposeAll(batch.runs().stream().map(this::eviction).toList());
-      localBytes -= batch.bytes();
+    boolean isEvicted = false;
+    try {
+      if (resynchronizer.verify(batch) && resynchronizer.areRepairsDurable()) {
+        context.proposals(shard).proposeAll(batch.runs().stream().map(this::eviction).toList());
+        localBytes -= batch.bytes();
+        isEvicted = true;
+        reportProgress();
+      }
+    } finally {
+      if (!isEvicted) {
+        hasPassFailed = true;
+        batch.runs().forEach(run -> addCandidate(run.subject()));
+      }
     }
     if (cursor.current() != null) {
       return StepResult.MORE;
     }
     finishPass();
     return StepResult.CAUGHT_UP;
+  }
+
+  private boolean isPassDue() {
+    long nowNanos = context.nanoTime();
+    return nowNanos - earliestPassNanos >= 0
+        && (nowNanos - nextPassNanos >= 0
+            || localBytes + addedBytes + reader.archive().backlogBytes() > budgetBytes());
+  }
+
+  /** One failed pass is normal after a repair. If the next fails too, something stays unevicted. */
+  private void reportProgress() {
+    if (failedPasses < 2) {
+      onOutcome.run();
+    }
+  }
+
+  private SubjectCursor beginPass() {
+    long nowNanos = context.nanoTime();
+    long intervalNanos = context.config().localRetention().toNanos() / PASSES_PER_RETENTION;
+    nextPassNanos = nowNanos + Math.min(intervalNanos, MAX_PASS_INTERVAL.toNanos());
+    Set<Subject> known = nowNanos - nextFullPassNanos < 0 ? candidates : null;
+    candidates = new LinkedHashSet<>();
+    candidateBytes = 0;
+    addedBytes = 0;
+    if (known != null) {
+      return new SubjectCursor(reader, known.iterator());
+    }
+    nextFullPassNanos = nowNanos + FULL_PASS_INTERVAL.toNanos();
+    return new SubjectCursor(reader);
   }
 
   /** Builds the eviction command. Excludes expired messages, which were not verified. */
@@ -109,6 +206,9 @@ final class Evictor {
       searchNanos += context.nanoTime() - startNanos;
       if (fromId > toId || batch.add(known.subject(), fromId, toId) == toId) {
         countedBytes += state == null ? 0 : remainingBytes(state, Math.max(fromId, toId + 1));
+        if (state != null && Math.max(fromId - 1, toId) < state.head().messageId()) {
+          addCandidate(known.subject());
+        }
         cursor.advance();
       }
     }
@@ -160,7 +260,11 @@ final class Evictor {
   private void finishPass() {
     localBytes = countedBytes;
     passesOverBudget = localBytes > budgetBytes() ? Math.min(2, passesOverBudget + 1) : 0;
-    nextPassNanos = context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * searchNanos;
+    earliestPassNanos =
+        context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * searchNanos;
+    nextPassNanos = hasPassFailed ? earliestPassNanos : nextPassNanos;
+    failedPasses = hasPassFailed ? failedPasses + 1 : 0;
+    hasPassFailed = false;
     subjects = null;
     countedBytes = 0;
     searchNanos = 0;

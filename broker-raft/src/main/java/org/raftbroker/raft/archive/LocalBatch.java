@@ -16,6 +16,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.MessageReader;
+import org.raftbroker.storage.RangeSize;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -100,8 +101,15 @@ final class LocalBatch {
     // Allow for more than the local size, because the archive may still hold messages that have
     // expired locally.
     int maxBytes = size(local) + MAX_BYTES;
+    long lastId = local.get(local.size() - 1).id();
+    boolean hasEveryId = lastId - first.id() + 1 == local.size();
     return archive
-        .readIntact(first.subject(), first.id(), local.get(local.size() - 1).id(), maxBytes)
+        .readIntact(
+            first.subject(),
+            first.id(),
+            lastId,
+            maxBytes,
+            hasEveryId ? RangeSize.within(size(local), local.size()) : RangeSize.UNKNOWN)
         .thenCompose(
             read -> {
               Map<Long, byte[]> frames = new HashMap<>();

@@ -373,7 +373,13 @@ final class Resynchronizer {
   private CompletableFuture<MessageRange> read(ArchiveQuery query) {
     return query.expected().isEmpty()
         ? CompletableFuture.completedFuture(new MessageRange(List.of(), query.toId()))
-        : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
+        : readSized(query.sized(reader, READ_BYTES));
+  }
+
+  private CompletableFuture<MessageRange> readSized(ArchiveQuery.Sized sized) {
+    ArchiveQuery query = sized.query();
+    return archive.readIntact(
+        query.subject(), query.fromId(), query.toId(), READ_BYTES, sized.size());
   }
 
   /**

@@ -86,6 +86,8 @@ final class ShardArchiver {
   private final Catalog catalog;
   private final ArchiveContext context;
   private final Resynchronizer resynchronizer;
+  private final Evictor evictor;
+  private final Runnable onRemoved;
   private final ArchiveConfig config;
   private final HashRange range;
 
@@ -121,7 +123,17 @@ final class ShardArchiver {
       long startNanos,
       Receipt receipt) {}
 
-  ShardArchiver(ReplicatedShard shard, ArchiveContext context, Resynchronizer resynchronizer) {
+  /**
+   * @param onRemoved is told that messages were removed from the archive, or that none are due
+   */
+  ShardArchiver(
+      ReplicatedShard shard,
+      ArchiveContext context,
+      Resynchronizer resynchronizer,
+      Evictor evictor,
+      Runnable onRemoved) {
+    this.evictor = evictor;
+    this.onRemoved = onRemoved;
     this.shard = shard;
     this.reader = shard.reader();
     this.context = context;
@@ -211,8 +223,8 @@ final class ShardArchiver {
   /** Writes the next part of the backlog to the archive. */
   private StepResult write(long archivedIndex) {
     Written last = written.peekLast();
-    long heapBytes = context.heapBytes() / shard.range().modulus();
-    long stepBytes = Math.min(config.maxStepBytes(), heapBytes / 4);
+    long heapBytes = context.batchBytes() / shard.range().modulus();
+    long stepBytes = Math.min(config.maxStepBytes(), heapBytes / 3);
     // The rest of the budget is for batches that are waiting for the archive to fsync.
     if (written.stream().mapToLong(Written::heapBytes).sum() >= heapBytes - stepBytes) {
       return StepResult.IDLE;
@@ -249,6 +261,7 @@ final class ShardArchiver {
     if (isTiered()) {
       resynchronizer.onWritten(upToIndex, kept);
     }
+    evictor.onWritten(joined);
     Map<Subject, LastMessage> lastMessages = new HashMap<>();
     messages.forEach(message -> lastMessages.put(message.subject(), LastMessage.of(message)));
     long bytes = joined.stream().mapToLong(BacklogRange::bytes).sum();
@@ -363,6 +376,9 @@ final class ShardArchiver {
       nextCursor = due.get(removals.size() - 1).state();
     }
     context.proposals(shard).proposeAll(marks);
+    if (!marks.isEmpty() || (page.isEmpty() && removalCursor == null)) {
+      onRemoved.run();
+    }
     // Pause between passes, so that one tombstone covers many messages of a busy subject.
     Duration pause = removalCursor == null ? config.interval() : LONG_PASS_PAUSE;
     nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : pause.toNanos());

@@ -1,6 +1,7 @@
 package org.raftbroker.raft.archive;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -12,6 +13,7 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.archive.Proposals.NotProposedException;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.BackgroundTask;
@@ -39,9 +41,16 @@ public final class ShardTier {
    */
   private static final long READ_LOSS_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  /** How long a task with pending work may achieve nothing, in addition to two intervals. */
+  private static final Duration DEADLINE = Duration.ofMinutes(15);
+
   private final ReplicatedShard shard;
   private final ArchiveContext context;
   private final List<Task> tasks;
+  private final BackgroundTask archiving;
+  private final BackgroundTask removal;
+  private final BackgroundTask eviction;
+  private long archivedIndex;
 
   private @Nullable Term term;
   private @Nullable LostRange readLoss;
@@ -66,15 +75,26 @@ public final class ShardTier {
     this.context = context;
     this.nextRequestNanos = context.nanoTime();
     this.status = new ArchiveStatus(shard.number(), null, List.of(), 0);
+    Task copy = new Task(registry, "archive", "is not archived", this::archive);
+    Task evict = new Task(registry, "eviction", "cannot evict local copies", this::evict);
     this.tasks =
         List.of(
-            new Task(registry, "archive", "is not archived", this::archive),
+            copy,
             new Task(
                 registry,
                 "archive-resync",
                 "cannot be compared with the archive",
                 this::resynchronize),
-            new Task(registry, "eviction", "cannot evict local copies", this::evict));
+            evict);
+    Duration deadline = DEADLINE.plus(context.config().interval().multipliedBy(2));
+    this.archiving = copy.monitor.withDeadline(deadline);
+    this.eviction = evict.monitor.withDeadline(deadline);
+    // Its steps are part of archiving.
+    this.removal =
+        registry
+            .register("archive-removal", shard.number())
+            .withTimeout(ChronoUnit.FOREVER.getDuration())
+            .withDeadline(deadline);
   }
 
   /** Runs the tasks that are due, and returns the nanoseconds until the next task is due. */
@@ -92,7 +112,21 @@ public final class ShardTier {
 
   private StepResult archive() throws InterruptedException {
     Term leading = currentTerm();
-    return leading == null ? StepResult.IDLE : leading.archiver.step();
+    if (leading == null) {
+      archiving.onOutcome();
+      removal.onOutcome();
+      return StepResult.IDLE;
+    }
+    StepResult result = leading.archiver.step();
+    ArchiveState state = shard.reader().archive();
+    if (!state.open()) {
+      removal.onOutcome();
+    }
+    if (state.backlogIds() == 0 || state.archivedIndex() != archivedIndex) {
+      archiving.onOutcome();
+    }
+    archivedIndex = state.archivedIndex();
+    return result;
   }
 
   private StepResult resynchronize() throws InterruptedException {
@@ -124,7 +158,11 @@ public final class ShardTier {
 
   private StepResult evict() throws InterruptedException {
     Term leading = currentTerm();
-    return leading == null || !isTiered() ? StepResult.IDLE : leading.evictor.step();
+    if (leading == null || !isTiered()) {
+      eviction.onOutcome();
+      return StepResult.IDLE;
+    }
+    return leading.evictor.step();
   }
 
   /**
@@ -150,13 +188,14 @@ public final class ShardTier {
     HashRange range = shard.reader().split().range();
     if (term == null || term.number != number.getAsLong() || !term.range.equals(range)) {
       Resynchronizer resynchronizer = new Resynchronizer(shard, context);
+      Evictor evictor = new Evictor(shard, context, resynchronizer, eviction::onOutcome);
       term =
           new Term(
               number.getAsLong(),
               range,
-              new ShardArchiver(shard, context, resynchronizer),
+              new ShardArchiver(shard, context, resynchronizer, evictor, removal::onOutcome),
               resynchronizer,
-              new Evictor(shard, context, resynchronizer));
+              evictor);
     }
     return term;
   }

@@ -29,7 +29,9 @@ public enum LegacyRule {
    */
   STALE_FAILURE_REASONS(FeatureLevel.RECOVERY),
   /** A conditional publish must name the subject's highest ID, even if that ID is reserved. */
-  RESERVED_IDS_CONFLICT(FeatureLevel.STREAMS);
+  RESERVED_IDS_CONFLICT(FeatureLevel.STREAMS),
+  /** An entry scans so many subjects for a group's pending work that publishes wait noticeably. */
+  LONG_SCAN_STEPS(FeatureLevel.INCREMENTAL);
 
   private final int endLevel;
 

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicaDirectory;
@@ -89,17 +90,36 @@ public final class Scrubber implements AutoCloseable {
 
   /** Schedules a shard's periodic scrub. */
   public void start(int shard) {
-    later(thread.tasks().register("scrub", shard).withTimeout(TIMEOUT), shard, FIRST_DELAY);
+    later(
+        thread.tasks().register("scrub", shard).withTimeout(TIMEOUT).withDeadline(TIMEOUT),
+        shard,
+        FIRST_DELAY);
   }
 
   private void later(BackgroundTask task, int shard, Duration delay) {
-    thread.schedule(delay, () -> later(task, shard, task.run(() -> check(shard)) ? PERIOD : RETRY));
+    thread.schedule(
+        delay,
+        () -> {
+          AtomicBoolean isDone = new AtomicBoolean();
+          task.run(() -> isDone.set(check(shard) || !directory.replicas(shard).contains(selfId)));
+          if (isDone.get()) {
+            task.onOutcome();
+          }
+          later(task, shard, isDone.get() ? PERIOD : RETRY);
+        });
   }
 
-  /** Verifies one shard's files, and compares its checksums with the other replicas. */
-  public void check(int shard) throws IOException, InterruptedException {
+  /**
+   * Verifies one shard's files, and compares its checksums with the other replicas. Returns false
+   * if the replica is out of service, so that the check is incomplete.
+   */
+  public boolean check(int shard) throws IOException, InterruptedException {
+    if (!replicas.get(shard).serves()) {
+      return false;
+    }
     readTables(replicas.get(shard));
     compareSubjects(replicas.get(shard), shards.get(shard));
+    return replicas.get(shard).serves();
   }
 
   private static void readTables(Replica replica) throws IOException, InterruptedException {

@@ -34,8 +34,19 @@ public final class ExpiryTask {
 
   private static final long ENTRY_SECONDS = 5;
 
+  /**
+   * The pause after a step of a group scan on a busy shard, as a multiple of the step's duration.
+   */
+  private static final int SCAN_PAUSE_FACTOR = 2;
+
+  private static final long MAX_SCAN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /** How long a shard counts as busy after a publish or a settlement, in log time. */
+  private static final long BUSY_MILLIS = 1_000;
+
   private final AtomicLong publishedRows = new AtomicLong();
   private final AtomicLong removedRows = new AtomicLong();
+  private volatile long busyUntilMillis;
   private int rows = MIN_ROWS;
 
   /** Counts the rows that an entry has added and removed. Runs on the apply thread. */
@@ -46,6 +57,11 @@ public final class ExpiryTask {
     }
     removedRows.addAndGet(removed);
     publishedRows.addAndGet(changes.messages().size());
+    // A scan wakes the dispatcher for each cursor that it writes; a worker's steps do not.
+    if (!changes.messages().isEmpty()
+        || changes.groups().cursors().size() > changes.groups().wakeups().size()) {
+      busyUntilMillis = changes.timeMillis() + BUSY_MILLIS;
+    }
   }
 
   /**
@@ -59,9 +75,17 @@ public final class ExpiryTask {
     }
     publishedRows.set(0);
     removedRows.set(0);
+    long startNanos = System.nanoTime();
     shard.writer().propose(Command.expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
-    return removedRows.get() >= MIN_ROWS || !shard.reader().searchingGroups().isEmpty();
+    boolean isRemoving = removedRows.get() >= MIN_ROWS;
+    boolean isScanning = !shard.reader().searchingGroups().isEmpty();
+    if (isScanning && !isRemoving && nowMillis < busyUntilMillis) {
+      // Unlike removal, a scan does not have to keep up with anything, so it yields to clients.
+      TimeUnit.NANOSECONDS.sleep(
+          Math.min(MAX_SCAN_PAUSE_NANOS, SCAN_PAUSE_FACTOR * (System.nanoTime() - startNanos)));
+    }
+    return isRemoving || isScanning;
   }
 
   private static boolean hasRemovable(ReplicatedShard shard, long nowMillis) {

@@ -3,7 +3,9 @@ package org.raftbroker.raft.retention;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -11,9 +13,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
@@ -21,8 +26,8 @@ import org.raftbroker.time.Scheduler;
 
 /**
  * Purges messages that are older than their subject's maximum age. The leader makes repeated passes
- * over the subjects that have both a maximum age and messages. A slow archive delays the purges,
- * but does not hold up other shards.
+ * over the subjects that have both a maximum age and messages. It reads a subject only when its
+ * oldest message may be due. A slow archive delays the purges, but does not hold up other shards.
  *
  * <p>Confined to one thread.
  */
@@ -44,6 +49,12 @@ public final class MaxAgeTask {
   private static final int STEPS_PER_MAX_AGE = 16;
   private static final long MAX_STEP_MILLIS = 60_000;
 
+  /** The size of a subject's first read. A binary search follows only if all of it is due. */
+  private static final int PROBE_BYTES = 8 * 1024;
+
+  /** The node's memory for {@link OldestTimes}: a million subjects per 512 MiB of heap. */
+  private static final long OLDEST_TIMES_BYTES = Runtime.getRuntime().maxMemory() / 64;
+
   private final ReplicatedShard shard;
   private final ShardReader reader;
   private final Scheduler timer;
@@ -53,6 +64,11 @@ public final class MaxAgeTask {
   private long lastNumber;
   private long pauseNanos;
   private long nextPassNanos;
+  private @Nullable OldestTimes oldest;
+
+  // The log position before the last pass, and when that pass expects the next message to be due.
+  private @Nullable JournalPosition passPosition;
+  private long dueMillis;
   // A search failure in the current pass. The pass continues, but the failure is reported until a
   // complete pass succeeds.
   private @Nullable ExecutionException passFailure;
@@ -61,9 +77,12 @@ public final class MaxAgeTask {
   /**
    * @param maxAgeSeconds the maximum age when the search started; the result is ignored if the
    *     setting has changed since
-   * @param firstId the ID of the oldest message that is within the maximum age
    */
-  private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
+  private record Search(
+      AgingSubject subject, int maxAgeSeconds, CompletableFuture<Retained> first) {}
+
+  /** The oldest message within the maximum age, and a lower bound on its publish time. */
+  private record Retained(long id, long millis) {}
 
   public MaxAgeTask(ReplicatedShard shard, Scheduler timer, LongSupplier clockMillis) {
     this.shard = shard;
@@ -78,6 +97,8 @@ public final class MaxAgeTask {
     if (!shard.status().leads() || reader.retention().isPaused()) {
       page.clear();
       searches.clear();
+      oldest = null;
+      passPosition = null;
       return false;
     }
     boolean hasMore = (!page.isEmpty() || !searches.isEmpty() || readPage()) && sweep();
@@ -91,6 +112,16 @@ public final class MaxAgeTask {
   private boolean readPage() {
     if (timer.nanoTime() - nextPassNanos < 0) {
       return false;
+    }
+    if (lastNumber == 0) {
+      JournalPosition position = reader.journalEnd();
+      if (position.equals(passPosition)
+          && clockMillis.getAsLong() < dueMillis
+          && lastFailure == null) {
+        return false;
+      }
+      passPosition = position;
+      dueMillis = Long.MAX_VALUE;
     }
     List<AgingSubject> subjects = reader.aging(lastNumber, PAGE_SUBJECTS);
     if (subjects.isEmpty()) {
@@ -114,16 +145,19 @@ public final class MaxAgeTask {
   private boolean sweep() throws InterruptedException, ExecutionException, TimeoutException {
     List<Command> purges = new ArrayList<>();
     while (!page.isEmpty() && searches.size() < CONCURRENT_SEARCHES) {
-      examine(page.remove().subject(), purges);
+      examine(page.remove(), purges);
     }
-    collectSearches(purges);
+    Map<Long, Long> oldestByNumber = new HashMap<>();
+    collectSearches(purges, oldestByNumber);
     CompletableFuture.allOf(
             purges.stream().map(shard.writer()::propose).toArray(CompletableFuture[]::new))
         .get(PURGE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    oldestByNumber.forEach(oldest()::put); // true only now that the purges are applied
     return searches.isEmpty();
   }
 
-  private void examine(Subject subject, List<Command> purges) {
+  private void examine(AgingSubject aging, List<Command> purges) {
+    Subject subject = aging.subject();
     pauseNanos += PAUSE_PER_SUBJECT.toNanos();
     SubjectState state = reader.split().range().contains(subject) ? reader.subject(subject) : null;
     if (state == null) {
@@ -137,26 +171,65 @@ public final class MaxAgeTask {
     long maxAgeMillis = TimeUnit.SECONDS.toMillis(maxAgeSeconds);
     long stepMillis = Math.min(maxAgeMillis / STEPS_PER_MAX_AGE, MAX_STEP_MILLIS);
     long cutoffMillis = (clockMillis.getAsLong() - maxAgeMillis) / stepMillis * stepMillis;
+    long oldestMillis = Math.max(state.createdAtMillis(), oldest().get(aging.number()));
+    dueMillis = Math.min(dueMillis, Math.min(oldestMillis, state.head().millis()) + maxAgeMillis);
     if (state.head().millis() < cutoffMillis) {
       purges.add(Command.purgeSubject(subject, state.lastId()));
-    } else if (state.createdAtMillis() < cutoffMillis) {
+    } else if (oldestMillis < cutoffMillis) {
       pauseNanos += PAUSE_PER_SEARCH.toNanos();
       searches.add(
           new Search(
-              subject,
+              aging,
               maxAgeSeconds,
-              timer.within(SEARCH_TIMEOUT, shard.reads().firstIdAtOrAfter(subject, cutoffMillis))));
+              timer.within(SEARCH_TIMEOUT, search(subject, state.firstId(), cutoffMillis))));
     }
   }
 
-  private void collectSearches(List<Command> purges) throws InterruptedException {
+  private OldestTimes oldest() {
+    if (oldest == null) {
+      oldest = new OldestTimes(OLDEST_TIMES_BYTES / shard.range().modulus());
+    }
+    return oldest;
+  }
+
+  private CompletableFuture<Retained> search(Subject subject, long firstId, long cutoffMillis) {
+    return shard
+        .local()
+        .read(subject, firstId, PROBE_BYTES, 0)
+        .thenApply(MessageRange::messages)
+        // The binary search tolerates lost messages, and reports any other failure.
+        .exceptionally(failure -> List.of())
+        .thenCompose(
+            messages ->
+                messages.stream()
+                    .map(
+                        message ->
+                            new Retained(
+                                message.id(), MessageFrame.publishedAtMillis(message.frame())))
+                    .filter(message -> message.millis >= cutoffMillis)
+                    .findFirst()
+                    .map(CompletableFuture::completedFuture)
+                    .orElseGet(
+                        () ->
+                            shard
+                                .reads()
+                                .firstIdAtOrAfter(subject, cutoffMillis)
+                                .thenApply(id -> new Retained(id, 0))));
+  }
+
+  private void collectSearches(List<Command> purges, Map<Long, Long> found)
+      throws InterruptedException {
     while (!searches.isEmpty()) {
       Search search = searches.remove();
       try {
-        long firstId = search.firstId.get(SEARCH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
-        if (firstId > reader.firstId(search.subject)
-            && reader.limits(search.subject).maxAgeSeconds() == search.maxAgeSeconds) {
-          purges.add(Command.purgeSubject(search.subject, firstId - 1));
+        Retained first = search.first.get(SEARCH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+        Subject subject = search.subject.subject();
+        if (reader.limits(subject).maxAgeSeconds() != search.maxAgeSeconds) {
+          continue;
+        }
+        found.put(search.subject.number(), first.millis);
+        if (first.id > reader.firstId(subject)) {
+          purges.add(Command.purgeSubject(subject, first.id - 1));
         }
       } catch (TimeoutException stillRunning) {
         searches.add(search);

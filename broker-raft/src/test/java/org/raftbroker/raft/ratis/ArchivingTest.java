@@ -64,6 +64,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
@@ -91,6 +92,7 @@ import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Password;
+import org.raftbroker.storage.RangeSize;
 import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.cassandra.CassandraArchive;
@@ -101,6 +103,7 @@ import org.raftbroker.storage.postgres.PostgresConfig;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.ManualScheduler;
 import org.raftbroker.time.SystemScheduler;
 
 /** Tests replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
@@ -747,7 +750,12 @@ final class ArchivingTest {
   @Test
   void backfillsNewlyEnabledArchive() throws Exception {
     try (ThreeReplicas cluster =
-        new ThreeReplicas(directory, 1, QUICK, new SharedArchive(archive, Long.MAX_VALUE))) {
+        new ThreeReplicas(
+            directory,
+            1,
+            QUICK,
+            new SharedArchive(
+                archive, Long.MAX_VALUE, new ReadAheadCache(1 << 20, new ManualScheduler())))) {
       cluster.propose(0, Command.raiseLevel(FeatureLevel.ISOLATION));
       cluster.node("n1").shard(0).reads().readBarrier().join();
       publish(cluster.node("n1"), orders, 1, 210);
@@ -955,7 +963,11 @@ final class ArchivingTest {
   void fullBacklogRejectsPublishesWithoutLosingMessages() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(
-            directory.resolve("full"), 1, QUICK, new SharedArchive(archive, 20_000))) {
+            directory.resolve("full"),
+            1,
+            QUICK,
+            new SharedArchive(
+                archive, 20_000, new ReadAheadCache(1 << 20, new ManualScheduler())))) {
       startArchivers(cluster);
       awaitOpen(cluster);
       stopArchivers();
@@ -982,7 +994,10 @@ final class ArchivingTest {
             directory.resolve(home),
             1,
             QUICK,
-            new SharedArchive(new CrashingArchive(), Long.MAX_VALUE));
+            new SharedArchive(
+                new CrashingArchive(),
+                Long.MAX_VALUE,
+                new ReadAheadCache(1 << 20, new ManualScheduler())));
     boolean opens = catalog.shard(0).isEmpty();
     startArchivers(cluster);
     if (opens) {
@@ -1174,8 +1189,8 @@ final class ArchivingTest {
 
     @Override
     public CompletableFuture<MessageRange> readIntact(
-        Subject subject, long fromId, long toId, int maxBytes) {
-      return archive.readIntact(subject, fromId, toId, maxBytes);
+        Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+      return archive.readIntact(subject, fromId, toId, maxBytes, size);
     }
 
     @Override
@@ -1209,8 +1224,8 @@ final class ArchivingTest {
 
     @Override
     public CompletableFuture<MessageRange> read(
-        Subject subject, long fromId, long toId, int maxBytes) {
-      return archive.read(subject, fromId, toId, maxBytes);
+        Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+      return archive.read(subject, fromId, toId, maxBytes, size);
     }
 
     @Override

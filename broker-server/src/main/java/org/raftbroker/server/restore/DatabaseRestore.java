@@ -3,7 +3,6 @@ package org.raftbroker.server.restore;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -101,10 +100,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
   }
 
   private LogMetadataPage firstPage(Snapshot snapshot) throws IOException {
-    return snapshot.pages().isEmpty()
-        ? LogMetadataPage.getDefaultInstance()
-        : LogMetadataPage.parseFrom(
-            catalog.recoveryTables().page(snapshot.range(), snapshot.pages().get(0)));
+    return SnapshotReader.header(catalog.recoveryTables(), snapshot);
   }
 
   /**
@@ -127,12 +123,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
     // Download the snapshot first, because during a recovery drill the original cluster keeps
     // running and soon replaces the snapshot.
     Path file = replica.scratchFile();
-    try (OutputStream out = Files.newOutputStream(file)) {
-      for (String hash : snapshot.pages()) {
-        LogMetadataPage.parseFrom(catalog.recoveryTables().page(snapshot.range(), hash))
-            .writeDelimitedTo(out);
-      }
-    }
+    SnapshotReader.download(catalog.recoveryTables(), snapshot, file);
     try (InputStream in = Files.newInputStream(file)) {
       LogMetadataPage header = header(LogMetadataPage.parseDelimitedFrom(in), range);
       long pointMillis =
@@ -141,7 +132,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
       adoptSubjects(incarnation, range, new SavedSubjects(header, in), plan.getDrill(), replica);
     }
     try (InputStream in = Files.newInputStream(file)) {
-      for (int i = 0; i < snapshot.pages().size(); i++) {
+      while (in.available() > 0) {
         LogMetadataPage page = LogMetadataPage.parseDelimitedFrom(in);
         replica.apply(
             Command.adoptSubjects(

@@ -4,10 +4,13 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Timers;
@@ -19,6 +22,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
+import org.raftbroker.proto.log.LogMetadataPage.SubjectRow;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardReader;
@@ -34,7 +38,10 @@ import org.raftbroker.storage.SubjectState;
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;
   private static final int AVERAGE_PAGE_ROWS = 1_024;
-  private static final int MAX_PAGE_BYTES = 1 << 20;
+  static final int MAX_PAGE_BYTES = 1 << 20;
+
+  /** Keeps subject names that are chosen to end a page from causing a page per row. */
+  private static final int MIN_PAGE_BYTES = 4 << 10;
 
   /** The limit per subject, which has one range per message if their lifetimes vary. */
   private static final int MAX_EVICTED_RANGES = 256;
@@ -45,25 +52,57 @@ final class MetadataPages {
   private final LogMetadataPage.Builder page = LogMetadataPage.newBuilder();
   private int pageBytes;
 
-  private MetadataPages(ShardReader reader, Consumer<LogMetadataPage> pages) {
+  private MetadataPages(ShardReader reader, List<Group> groups, Consumer<LogMetadataPage> pages) {
     this.reader = reader;
     this.pages = pages;
-    reader.groups("", Group.MAX_COUNT).forEach(group -> groups.put(group.name(), group));
+    groups.forEach(group -> this.groups.put(group.name(), group));
   }
 
-  /** Passes all pages to a consumer, the header first. Blocks. */
-  static void read(ShardReader reader, Consumer<LogMetadataPage> pages) {
-    new MetadataPages(reader, pages).readAll();
+  /**
+   * Passes all pages to a consumer, the header first. Blocks.
+   *
+   * @return false if a group was sought or deleted meanwhile, so that its rows are incomplete
+   */
+  static boolean read(ShardReader reader, Consumer<LogMetadataPage> pages) {
+    List<Group> groups = reader.groups("", Group.MAX_COUNT);
+    pages.accept(header(reader, groups, reader.lastTimeMillis()));
+    new MetadataPages(reader, groups, pages).readAll();
+    return areCurrent(reader, groups);
+  }
+
+  /** Returns false if any of the groups has been sought or deleted. */
+  static boolean areCurrent(ShardReader reader, List<Group> groups) {
+    // The rows of an epoch disappear just before the group changes in memory.
+    List<Group> after = reader.consistently(view -> view.groups("", Group.MAX_COUNT));
+    return epochs(after).containsAll(epochs(groups));
+  }
+
+  static Set<Long> epochs(List<Group> groups) {
+    return groups.stream().map(Group::epoch).collect(Collectors.toSet());
+  }
+
+  static LogMetadataPage header(ShardReader reader, List<Group> groups, long logMillis) {
+    return LogMetadataPage.newBuilder()
+        .setLogMillis(logMillis)
+        .setRetention(reader.retention().toProto())
+        .setClusterMap(ByteString.copyFrom(reader.clusterMap().content()))
+        .addAllGroups(groups.stream().map(Group::toProto).toList())
+        .build();
+  }
+
+  /** Passes the cursors of new groups to a consumer, including those that their start implies. */
+  static void readCursors(ShardReader reader, List<Group> groups, Consumer<Row> rows) {
+    MetadataPages scan = new MetadataPages(reader, groups, page -> {});
+    scan.forEachSubject(
+        (group, subject) -> {
+          Cursor cursor = scan.cursor(group, subject);
+          if (!cursor.isEmpty()) {
+            rows.accept(cursorRow(subject, cursor).setOwner(group.epoch()).build());
+          }
+        });
   }
 
   private void readAll() {
-    pages.accept(
-        LogMetadataPage.newBuilder()
-            .setLogMillis(reader.lastTimeMillis())
-            .setRetention(reader.retention().toProto())
-            .setClusterMap(ByteString.copyFrom(reader.clusterMap().content()))
-            .addAllGroups(groups.values().stream().map(Group::toProto).toList())
-            .build());
     forEachSubject("", this::addSubject);
     forEachSubject(this::addCursor);
     groups.values().forEach(this::addDeadLetters);
@@ -94,22 +133,31 @@ final class MetadataPages {
   }
 
   private void addSubject(KnownSubject known) {
-    SubjectState state = known.state();
+    SubjectRow row = subjectRow(reader, known.subject(), known.state());
+    if (row.getFirstId() != 0) {
+      page.addSubjects(row);
+      endRow(row.getSerializedSize(), row.getName().hashCode());
+    }
+  }
+
+  /** Returns a subject's row, which has only a name if the catalog implies the rest. */
+  static SubjectRow subjectRow(ShardReader reader, Subject subject, @Nullable SubjectState state) {
+    SubjectRow.Builder row = SubjectRow.newBuilder().setName(subject.name());
+    if (state == null) {
+      return row.build();
+    }
     long knownId = state.stored().messages() == 0 ? state.lastId() : state.evictedId();
     if (state.isUnchecked(state.uncheckedFromId())) {
       knownId = state.uncheckedFromId() - 1;
     }
     if (state.firstId() == 1 && knownId == 0) {
-      return;
+      return row.build();
     }
-    var row =
-        LogMetadataPage.SubjectRow.newBuilder()
-            .setName(known.subject().name())
-            .setFirstId(state.firstId());
+    row.setFirstId(state.firstId());
     List<EvictedRange> ranges =
         state.evictedId() < state.firstId()
             ? List.of()
-            : reader.evictedRanges(known.subject(), state.firstId(), MAX_EVICTED_RANGES);
+            : reader.evictedRanges(subject, state.firstId(), MAX_EVICTED_RANGES);
     if (ranges.size() == MAX_EVICTED_RANGES) {
       knownId = Math.min(knownId, ranges.get(MAX_EVICTED_RANGES - 1).toId());
     }
@@ -118,30 +166,47 @@ final class MetadataPages {
         row.addRanges(range.between(range.fromId(), Math.min(knownId, range.toId())).toProto());
       }
     }
-    page.addSubjects(row.setKnownToId(knownId));
-    endRow(row.build().getSerializedSize(), row.getName().hashCode());
+    return row.setKnownToId(knownId).build();
   }
 
   private void addCursor(Group group, Subject subject) {
-    Cursor cursor = reader.cursor(group, subject);
-    cursor.clearResent();
+    Cursor cursor = cursor(group, subject);
     Timers timers = cursor.timers();
-    cursor.setTimers(Timers.NONE);
-    SubjectState state = reader.subject(subject);
-    // If the group started after the subject's last message, save an explicit cursor. A restore
-    // could not derive the cursor, because the catalog has no publish times.
-    if (cursor.isEmpty() && state != null && state.head().millis() < group.startMillis()) {
-      cursor.startAfter(state.lastId());
-    }
+    Row.Builder row = cursorRow(subject, cursor);
     if (!cursor.isEmpty()) {
-      add(
-          Row.newBuilder()
-              .setGroup(group.name())
-              .setSubject(subject.name())
-              .setCursor(ByteString.copyFrom(cursor.encode()))
-              .build());
+      add(row.setGroup(group.name()).build());
     }
     addTimers(group, subject, cursor, timers);
+  }
+
+  private Cursor cursor(Group group, Subject subject) {
+    Cursor cursor = reader.cursor(group, subject);
+    SubjectState state = cursor.isEmpty() ? reader.subject(subject) : null;
+    // If the group started after the subject's last message, save an explicit cursor. A restore
+    // would have to search the archive, because the catalog has no publish times.
+    if (state != null && state.head().millis() < group.startMillis()) {
+      cursor.startAfter(state.lastId());
+    }
+    return cursor;
+  }
+
+  /** Removes a cursor's references to other rows, and returns its row without the group. */
+  static Row.Builder cursorRow(Subject subject, Cursor cursor) {
+    cursor.clearResent();
+    cursor.setTimers(Timers.NONE);
+    return Row.newBuilder()
+        .setSubject(subject.name())
+        .setCursor(cursor.isEmpty() ? ByteString.EMPTY : ByteString.copyFrom(cursor.encode()));
+  }
+
+  static Row.Builder timerRow(Subject subject, Cursor.Open timer) {
+    return Row.newBuilder()
+        .setSubject(subject.name())
+        .setTimer(
+            LogMetadataPage.Timer.newBuilder()
+                .setId(timer.id())
+                .setFailures(timer.failures())
+                .setDueMillis(timer.dueMillis()));
   }
 
   /**
@@ -152,17 +217,7 @@ final class MetadataPages {
       List<Cursor.Open> unsettled = reader.unsettled(group, subject, fromId, READ_ROWS);
       for (Cursor.Open open : unsettled) {
         if (cursor.unsettled(open.id()) == null) {
-          var timer =
-              LogMetadataPage.Timer.newBuilder()
-                  .setId(open.id())
-                  .setFailures(open.failures())
-                  .setDueMillis(open.dueMillis());
-          add(
-              Row.newBuilder()
-                  .setGroup(group.name())
-                  .setSubject(subject.name())
-                  .setTimer(timer)
-                  .build());
+          add(timerRow(subject, open).setGroup(group.name()).build());
         }
       }
       fromId =
@@ -177,7 +232,7 @@ final class MetadataPages {
         LogDeadLetter letter =
             reader.deadLetter(group, Subject.accepted(listed.getSubject()), listed.getId());
         if (letter != null) {
-          add(group, letter);
+          add(deadLetterRow(letter).setGroup(group.name()).build());
         }
       }
       LogDeadLetter last = letters.get(letters.size() - 1);
@@ -194,30 +249,29 @@ final class MetadataPages {
     long lastId = reader.consistently(subject, view -> view.cursor(group, subject)).head(0);
     StoredMessage resent = lastId == 0 ? null : reader.resent(group, subject, 1, lastId);
     while (resent != null) {
-      MessageResponse message = MessageFrame.decode(resent.frame());
-      long timeMillis = MessageFrame.publishedAtMillis(resent.frame());
-      add(
-          group,
-          LogDeadLetter.newBuilder()
-              .setSubject(subject.name())
-              .setId(resent.id())
-              .setReason("resent, but not settled before a recovery")
-              .setPublishedAtMillis(timeMillis)
-              .setDeadLetteredAtMillis(timeMillis)
-              .setBody(message.getBody())
-              .putAllHeaders(message.getHeadersMap())
-              .build());
+      add(resentRow(resent).setGroup(group.name()).build());
       resent = reader.resent(group, subject, resent.id() + 1, lastId);
     }
   }
 
-  private void add(Group group, LogDeadLetter letter) {
-    add(
-        Row.newBuilder()
-            .setGroup(group.name())
-            .setSubject(letter.getSubject())
-            .setDeadLetter(letter)
-            .build());
+  static Row.Builder resentRow(StoredMessage resent) {
+    MessageResponse message = MessageFrame.decode(resent.frame());
+    long timeMillis = MessageFrame.publishedAtMillis(resent.frame());
+    return deadLetterRow(
+            LogDeadLetter.newBuilder()
+                .setSubject(resent.subject().name())
+                .setId(resent.id())
+                .setReason("resent, but not settled before a recovery")
+                .setPublishedAtMillis(timeMillis)
+                .setDeadLetteredAtMillis(timeMillis)
+                .setBody(message.getBody())
+                .putAllHeaders(message.getHeadersMap())
+                .build())
+        .setResent(true);
+  }
+
+  static Row.Builder deadLetterRow(LogDeadLetter letter) {
+    return Row.newBuilder().setSubject(letter.getSubject()).setDeadLetter(letter);
   }
 
   private void add(Row row) {
@@ -232,7 +286,8 @@ final class MetadataPages {
 
   private void endRow(int bytes, int keyHash) {
     pageBytes += bytes;
-    if (pageBytes >= MAX_PAGE_BYTES || keyHash % AVERAGE_PAGE_ROWS == 0) {
+    if (pageBytes >= MAX_PAGE_BYTES
+        || (pageBytes >= MIN_PAGE_BYTES && keyHash % AVERAGE_PAGE_ROWS == 0)) {
       flush();
     }
   }

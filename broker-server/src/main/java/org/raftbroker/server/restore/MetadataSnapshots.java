@@ -1,26 +1,32 @@
 package org.raftbroker.server.restore;
 
-import com.google.common.hash.Hashing;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.archive.Waiter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LegacyFormat;
 import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.RecoveryTables.Snapshot;
 import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -31,17 +37,25 @@ import org.raftbroker.time.Scheduler;
  * <p>A snapshot becomes current only when the databases have every earlier message of every shard.
  * A restored settlement or removal therefore never lacks a message that was published before it,
  * which makes the restore a consistent cut (Chandy and Lamport, 1985).
+ *
+ * <p>From feature level 6, a leader scans a shard once, and then saves only the changes. It scans
+ * again when the changes add up to the size of the scan, or when they outgrow their memory.
  */
-public final class MetadataSnapshots {
+public final class MetadataSnapshots implements ApplyListener {
   static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(20);
 
   private static final Duration PERIOD = Duration.ofSeconds(5);
   private static final Duration STEP_PERIOD = Duration.ofMillis(2_500);
-  private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(10);
+  private static final Duration APPLY_TIMEOUT = Duration.ofSeconds(5);
+
+  /** The time for a snapshot to be taken and to become current, apart from scans and pauses. */
+  private static final Duration DEADLINE = Duration.ofMinutes(2);
+
+  /** How long a replaced base is kept for a recovery drill that may be reading it. */
+  private static final Duration DRILL_TIME = Duration.ofMinutes(2);
 
   /**
-   * The pause between snapshot rounds, as a multiple of the last round's duration. The pause is
-   * capped at {@link #MAX_PAUSE}.
+   * The pause between rounds of scans, as a multiple of the last round's duration, up to a limit.
    */
   private static final int PAUSE_FACTOR = 30;
 
@@ -57,35 +71,62 @@ public final class MetadataSnapshots {
   private final Supplier<String> archiveId;
   private final LongSupplier clockMillis;
   private final Waiter waiter;
-  private final Map<Integer, Long> currentLogMillis = new ConcurrentHashMap<>();
+
+  private final Limits limits;
+  private final BackgroundTasks tasks;
+  private final List<ShardTask> shardTasks;
 
   // Confined to the snapshot task.
-  private final Map<ReplicatedShard, Pending> pending = new HashMap<>();
-  private long dueNanos;
+  private long scanDueNanos;
+  private long lastRoundNanos;
+  private long roundStartNanos;
 
   /**
-   * A snapshot whose pages are stored, but which a restore must not use yet.
+   * The settings that apply to snapshots.
+   *
+   * @param heapBytes the memory for the unsaved changes of all shards
+   * @param archiveInterval how long messages wait to be archived, which a snapshot waits for too
+   * @param deletionDeadline how long a base may keep deleted dead letters and subjects
+   */
+  public record Limits(
+      long heapBytes, Duration archiveInterval, Supplier<Duration> deletionDeadline) {}
+
+  /**
+   * A snapshot whose contents are stored, but which a restore must not use yet.
    *
    * @param logMillis the log time before which it contains all changes
    * @param logIndex the last entry whose changes it may contain
    */
-  private record Pending(Snapshot snapshot, OptionalLong term, long logMillis, long logIndex) {}
+  private record Pending(Snapshot snapshot, long logMillis, long logIndex) {}
 
   public MetadataSnapshots(
       ReplicatedShards shards,
       Catalog catalog,
       HistoryCheck history,
       Supplier<String> archiveId,
+      Limits limits,
       LongSupplier clockMillis,
-      Waiter waiter) {
+      Waiter waiter,
+      BackgroundTasks tasks) {
     this.shards = shards;
     this.catalog = catalog;
     this.tables = catalog.recoveryTables();
     this.history = history;
     this.archiveId = archiveId;
+    this.limits = limits;
     this.clockMillis = clockMillis;
     this.waiter = waiter;
-    this.dueNanos = waiter.nanoTime();
+    this.tasks = tasks;
+    this.scanDueNanos = waiter.nanoTime();
+    this.shardTasks = shards.map(ShardTask::new);
+  }
+
+  @Override
+  public void onChanged(int shard, Changes changes) {
+    SnapshotWriter writer = shard < shardTasks.size() ? shardTasks.get(shard).writer : null;
+    if (writer != null) {
+      writer.changes.add(changes);
+    }
   }
 
   /**
@@ -94,8 +135,9 @@ public final class MetadataSnapshots {
    */
   public void start(Scheduler scheduler) {
     scheduler.repeat("catalog-heartbeat", PERIOD, PERIOD, this::sendHeartbeats);
+    // The deadlines of the shards detect a step that hangs.
     BackgroundTask task =
-        scheduler.tasks().register("metadata-snapshot").withTimeout(SNAPSHOT_TIMEOUT);
+        tasks.register("metadata-snapshot").withTimeout(ChronoUnit.FOREVER.getDuration());
     scheduler.every(STEP_PERIOD, STEP_PERIOD, () -> task.run(this::step));
   }
 
@@ -104,7 +146,7 @@ public final class MetadataSnapshots {
    * Thread-safe.
    */
   public long logMillis(int shard) {
-    return currentLogMillis.getOrDefault(shard, 0L);
+    return shard < shardTasks.size() ? shardTasks.get(shard).currentLogMillis : 0;
   }
 
   /**
@@ -112,14 +154,8 @@ public final class MetadataSnapshots {
    * their catalog rows. A fenced cluster sends none, so that it does not block a restore.
    */
   private List<ReplicatedShard> sendHeartbeats() {
-    List<ReplicatedShard> led =
-        shards.all().stream()
-            .filter(shard -> shard.status().leads() && HistoryCheck.ownsArchive(shard))
-            .toList();
-    if (led.isEmpty()
-        || history.isFenced()
-        || archiveId.get().isEmpty()
-        || !catalog.isClaimedBy(archiveId.get())) {
+    List<ReplicatedShard> led = shards.all().stream().filter(this::isResponsibleFor).toList();
+    if (led.isEmpty() || !catalog.isClaimedBy(archiveId.get())) {
       return List.of();
     }
     return led.stream()
@@ -127,33 +163,55 @@ public final class MetadataSnapshots {
         .toList();
   }
 
+  private boolean isResponsibleFor(ReplicatedShard shard) {
+    return shard.status().leads()
+        && HistoryCheck.ownsArchive(shard)
+        && !history.isFenced()
+        && !archiveId.get().isEmpty();
+  }
+
   /**
    * Advances the recovery points of idle shards, completes pending snapshots, and takes new ones.
    * Blocks.
    */
   public void step() throws InterruptedException {
+    shardTasks.forEach(ShardTask::checkLeadership);
     long confirmedMillis = clockMillis.getAsLong() - SKEW_MILLIS;
     List<ReplicatedShard> led =
         ReadBarriers.await(
             sendHeartbeats().stream().filter(shard -> history.mayWrite(shard.number())).toList(),
             waiter);
-    pending.keySet().retainAll(led);
+
     for (ReplicatedShard shard : led) {
       ArchiveState archive = shard.reader().archive();
       if (archive.backlogMessages() == 0) {
         tables.advanceRecoveryPoint(shard.number(), archive, confirmedMillis);
       }
     }
-    long archivedMillis = pending.isEmpty() ? 0 : archivedMillis();
-    led.forEach(shard -> complete(shard, archivedMillis));
-
-    long startNanos = waiter.nanoTime();
-    if (startNanos - dueNanos >= 0) {
-      led.forEach(shard -> pending.computeIfAbsent(shard, same -> take(shard, confirmedMillis)));
-      dueNanos =
-          waiter.nanoTime()
-              + Math.min(MAX_PAUSE.toNanos(), PAUSE_FACTOR * (waiter.nanoTime() - startNanos));
+    List<ShardTask> due = led.stream().map(shard -> shardTasks.get(shard.number())).toList();
+    long archivedMillis =
+        due.stream().allMatch(task -> task.pending == null) ? 0 : archivedMillis();
+    List<ShardTask> healthy =
+        due.stream()
+            .filter(task -> task.run(() -> task.advance(archivedMillis, confirmedMillis)))
+            .toList();
+    List<ShardTask> scans = healthy.stream().filter(ShardTask::needsBase).toList();
+    if (!scans.isEmpty() && waiter.nanoTime() - scanDueNanos >= 0) {
+      roundStartNanos = waiter.nanoTime();
+      scans.forEach(task -> task.run(() -> task.takeBase(confirmedMillis)));
+      lastRoundNanos = waiter.nanoTime() - roundStartNanos;
+      scanDueNanos = waiter.nanoTime() + pauseNanos(lastRoundNanos);
     }
+  }
+
+  private static long pauseNanos(long roundNanos) {
+    return Math.min(MAX_PAUSE.toNanos(), PAUSE_FACTOR * roundNanos);
+  }
+
+  private Duration deadline(long roundNanos) {
+    return DEADLINE
+        .plus(limits.archiveInterval.multipliedBy(2))
+        .plusNanos(roundNanos + pauseNanos(roundNanos));
   }
 
   /** Returns the time up to which the databases have the messages of all shards. */
@@ -165,51 +223,193 @@ public final class MetadataSnapshots {
     return Arrays.stream(points).min().orElseThrow();
   }
 
-  private void complete(ReplicatedShard shard, long archivedMillis) {
-    Pending next = pending.remove(shard);
-    if (next == null
-        || !next.term.equals(shard.status().leadingTerm())
-        || !next.snapshot.range().equals(range(shard))) {
-      return; // another leader may have saved a newer snapshot, or a split may have hidden rows
-    }
-    if (archivedMillis < next.snapshot.takenAtMillis() + SKEW_MILLIS
-        || shard.reader().backlog(-1, 1, 1).stream()
-            .anyMatch(run -> run.logIndex() <= next.logIndex)) {
-      pending.put(shard, next);
-      return;
-    }
-    tables.save(next.snapshot, shard.reader().archive().incarnation());
-    currentLogMillis.put(shard.number(), next.logMillis);
-  }
-
   private HashRange range(ReplicatedShard shard) {
     return new HashRange(
         shard.number(),
         Math.max(shards.layout().first(), shard.reader().split().range().modulus()));
   }
 
-  private Pending take(ReplicatedShard shard, long confirmedMillis) {
-    OptionalLong term = shard.status().leadingTerm();
-    HashRange range = range(shard);
-    long logMillis = shard.reader().lastTimeMillis();
-    Set<String> existing = tables.pageHashes(range);
-    List<String> hashes = new ArrayList<>();
-    MetadataPages.read(
-        shard.reader(),
-        page -> {
-          byte[] content = page.toByteArray();
-          String hash = Hashing.sha256().hashBytes(content).toString();
-          if (!existing.contains(hash)) {
-            tables.putPage(range, hash, content);
-          }
-          hashes.add(hash);
-        });
-    return new Pending(
-        new Snapshot(range, clockMillis.getAsLong(), hashes),
-        term,
-        logMillis < confirmedMillis
-            ? logMillis + 1
-            : logMillis, // a recent millisecond may get more entries
-        shard.status().replica().appliedIndex());
+  /** The snapshots of one shard. Confined to the snapshot task, except for the volatile fields. */
+  private final class ShardTask {
+    final ReplicatedShard shard;
+    final BackgroundTask monitor;
+    volatile @Nullable SnapshotWriter writer;
+    volatile long currentLogMillis;
+    @Nullable Pending pending;
+
+    // The term and the range for which the writer was created, and when.
+    private OptionalLong term = OptionalLong.empty();
+    private HashRange range = HashRange.ALL;
+    private long baseMillis;
+
+    // The base of the current snapshot, and when the base that it replaced can be deleted.
+    private long savedBaseId;
+    private long cleanupMillis = Long.MAX_VALUE;
+
+    ShardTask(ReplicatedShard shard) {
+      this.shard = shard;
+      this.monitor =
+          tasks
+              .register("metadata-snapshot", shard.number())
+              .withTimeout(ChronoUnit.FOREVER.getDuration())
+              .withDeadline(deadline(0));
+    }
+
+    void checkLeadership() {
+      if (!isCurrent()) {
+        reset(); // another leader may have saved a newer snapshot, or a split may have hidden rows
+      }
+      checkResponsibility();
+    }
+
+    private void checkResponsibility() {
+      if (!isResponsibleFor(shard)) {
+        monitor.onOutcome();
+      }
+    }
+
+    private boolean isCurrent() {
+      return term.isPresent()
+          && term.equals(shard.status().leadingTerm())
+          && range.equals(range(shard));
+    }
+
+    private void reset() {
+      writer = null;
+      pending = null;
+      term = OptionalLong.empty();
+    }
+
+    /** Runs a step. After a failure, it is unknown what the database has, so a new base follows. */
+    boolean run(BackgroundTask.Step step) {
+      boolean hasSucceeded = monitor.run(step);
+      if (!hasSucceeded) {
+        reset();
+      }
+      return hasSucceeded;
+    }
+
+    /** Saves the pending snapshot if it is complete, and writes the changes since. */
+    void advance(long archivedMillis, long confirmedMillis)
+        throws InterruptedException, ExecutionException, TimeoutException {
+      Pending next = pending;
+      if (next != null && isArchived(next, archivedMillis) && isCurrent()) {
+        save(next);
+      }
+      SnapshotWriter current = writer;
+      if (current == null || current.isExhausted()) {
+        writer = null;
+      } else if (pending != null) {
+        current.writeChanges();
+      } else if (!needsErasure(current) || waiter.nanoTime() - scanDueNanos < 0) {
+        roundStartNanos = waiter.nanoTime();
+        cut(current, confirmedMillis);
+      }
+    }
+
+    private boolean isArchived(Pending next, long archivedMillis) {
+      return archivedMillis >= next.snapshot.takenAtMillis() + SKEW_MILLIS
+          && shard.reader().backlog(-1, 1, 1).stream()
+              .noneMatch(run -> run.logIndex() <= next.logIndex);
+    }
+
+    private void save(Pending next) {
+      Incarnation incarnation = shard.reader().archive().incarnation();
+      tables.save(next.snapshot, incarnation);
+      pending = null;
+      currentLogMillis = next.logMillis;
+      monitor.onOutcome();
+      if (next.snapshot.baseId() != savedBaseId) {
+        savedBaseId = next.snapshot.baseId();
+        cleanupMillis =
+            clockMillis.getAsLong() + Math.min(DRILL_TIME.toMillis(), deletionMillis() / 4);
+      } else if (savedBaseId != 0 && clockMillis.getAsLong() >= cleanupMillis) {
+        tables.deleteUnused(next.snapshot, incarnation);
+        cleanupMillis = Long.MAX_VALUE;
+      }
+    }
+
+    private long deletionMillis() {
+      return limits.deletionDeadline.get().toMillis();
+    }
+
+    private boolean needsErasure(SnapshotWriter current) {
+      return current.changes.hasDeletions()
+          && clockMillis.getAsLong() - baseMillis >= deletionMillis() / 2;
+    }
+
+    boolean needsBase() {
+      SnapshotWriter current = writer;
+      return pending == null
+          && (current == null || !current.changes.isComplete() || needsErasure(current));
+    }
+
+    void takeBase(long confirmedMillis)
+        throws InterruptedException, ExecutionException, TimeoutException {
+      term = shard.status().leadingTerm();
+      range = range(shard);
+      baseMillis = clockMillis.getAsLong();
+      SnapshotWriter next =
+          new SnapshotWriter(
+              shard.reader(), range, tables, newBaseId(), limits.heapBytes / range.modulus());
+      writer = next;
+      next.writeBase(this::duringScan);
+      if (next.changes.isComplete()) {
+        cut(next, confirmedMillis);
+      }
+      if (pending == null) {
+        writer = null;
+        propose(next.baseOnly(clockMillis), confirmedMillis);
+      }
+    }
+
+    /** Returns a random ID, or 0 if the feature level allows no deltas. */
+    private long newBaseId() {
+      if (LegacyFormat.FULL_METADATA_SNAPSHOTS.appliesAt(shard.reader().level())) {
+        return 0;
+      }
+      if (!tables.supportsDeltas()) { // the catalog was restored from an older backup
+        catalog.raiseLevel(FeatureLevel.INCREMENTAL);
+      }
+      return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    }
+
+    /** Looks after all shards, because they wait for a scan, which can take minutes. */
+    private void duringScan() {
+      Duration deadline = deadline(Math.max(lastRoundNanos, waiter.nanoTime() - roundStartNanos));
+      for (ShardTask task : shardTasks) {
+        task.monitor.withDeadline(deadline);
+        task.checkResponsibility();
+        SnapshotWriter theirs = task.writer;
+        if (theirs == null || !theirs.changes.isHalfFull()) {
+          continue;
+        }
+        if (task == this) {
+          theirs.writeChanges();
+        } else {
+          task.run(theirs::writeChanges);
+        }
+      }
+    }
+
+    private void cut(SnapshotWriter current, long confirmedMillis)
+        throws InterruptedException, ExecutionException, TimeoutException {
+      current.scanNewGroups(this::duringScan);
+      waiter.await(current.catchUp(), APPLY_TIMEOUT);
+      propose(current.cut(clockMillis), confirmedMillis);
+    }
+
+    private void propose(Optional<SnapshotWriter.Cut> taken, long confirmedMillis) {
+      // A recent millisecond may get more entries.
+      pending =
+          taken
+              .map(
+                  cut ->
+                      new Pending(
+                          cut.snapshot(),
+                          cut.logMillis() + (cut.logMillis() < confirmedMillis ? 1 : 0),
+                          shard.status().replica().appliedIndex()))
+              .orElse(null);
+    }
   }
 }

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
@@ -22,6 +23,7 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.RangeSize;
 
 /** A model of Cassandra that can be copied. Writes are durable after 20 s. */
 final class MemoryArchive implements Archive {
@@ -31,6 +33,9 @@ final class MemoryArchive implements Archive {
 
   /** The number of outages. Each outage voids the earlier receipts. */
   long outages;
+
+  /** The number of range reads. */
+  long reads;
 
   final List<StoredMessage> overwritten = new ArrayList<>();
   private final LongSupplier clockMillis;
@@ -135,21 +140,28 @@ final class MemoryArchive implements Archive {
 
   @Override
   public CompletableFuture<MessageRange> read(
-      Subject subject, long fromId, long toId, int maxBytes) {
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+    reads++;
     return completedFuture(
         new MessageRange(List.copyOf(of(subject).subMap(fromId, toId + 1).values()), toId));
   }
 
   @Override
   public CompletableFuture<MessageRange> readIntact(
-      Subject subject, long fromId, long toId, int maxBytes) {
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
     return read(subject, fromId, toId, maxBytes);
   }
 
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis) {
-    throw new UnsupportedOperationException("a recovery does not search by time");
+    reads++;
+    return completedFuture(
+        of(subject).subMap(fromId, toId + 1).values().stream()
+            .filter(message -> MessageFrame.publishedAtMillis(message.frame()) >= timeMillis)
+            .mapToLong(StoredMessage::id)
+            .findFirst()
+            .orElse(toId + 1));
   }
 
   @Override

@@ -32,12 +32,18 @@ import org.raftbroker.storage.RecoveryTables;
 final class MemoryCatalog implements Catalog, RecoveryTables {
   boolean isDown;
   boolean failsToDiscard;
+  boolean failsToSave;
+
+  /** The size of all pages and deltas that were ever written. */
+  long writtenBytes;
+
   private final String owner;
   private final Map<Integer, LogPosition> shards = new TreeMap<>();
   private final NavigableMap<String, Row> subjects = new TreeMap<>();
   private final List<ReservedRange> reserved = new ArrayList<>();
   private final Map<HashRange, Snapshot> snapshots = new LinkedHashMap<>();
   private final Map<String, byte[]> pages = new HashMap<>();
+  private final Map<Long, List<byte[]>> deltas = new HashMap<>();
   private final NavigableMap<Long, Long> recoveries = new TreeMap<>();
 
   private record Row(int shard, ArchivedSubject subject, long updatedMillis) {}
@@ -53,6 +59,7 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
     copy.reserved.addAll(reserved);
     copy.snapshots.putAll(snapshots);
     copy.pages.putAll(pages);
+    deltas.forEach((baseId, all) -> copy.deltas.put(baseId, new ArrayList<>(all)));
     copy.recoveries.putAll(recoveries);
     return copy;
   }
@@ -193,8 +200,28 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
 
   @Override
   public void putPage(HashRange range, String sha256, byte[] content) {
+    writtenBytes += content.length;
     pages.put(sha256, content);
   }
+
+  @Override
+  public boolean supportsDeltas() {
+    return true;
+  }
+
+  @Override
+  public void putDelta(HashRange range, long baseId, int sequence, byte[] content) {
+    writtenBytes += content.length;
+    deltas.computeIfAbsent(baseId, absent -> new ArrayList<>()).add(sequence, content);
+  }
+
+  @Override
+  public List<byte[]> deltas(Snapshot snapshot, int fromSequence) {
+    return List.of(requireNonNull(deltas.get(snapshot.baseId())).get(fromSequence));
+  }
+
+  @Override
+  public void deleteUnused(Snapshot saved, Incarnation incarnation) {}
 
   @Override
   public byte[] page(HashRange range, String sha256) {
@@ -203,6 +230,9 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
 
   @Override
   public void save(Snapshot snapshot, Incarnation incarnation) {
+    if (failsToSave) {
+      throw new ArchiveException("cannot save");
+    }
     snapshots.put(snapshot.range(), snapshot);
   }
 

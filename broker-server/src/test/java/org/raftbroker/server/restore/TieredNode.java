@@ -47,6 +47,7 @@ import org.raftbroker.time.BackgroundTasks;
 final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoCloseable {
   static final Layout LAYOUT = Layout.of(2);
   static final String ARCHIVE_ID = "archive";
+  static final int SNAPSHOT_HEAP_BYTES = 1 << 20;
   static final ClusterMap FIRST_MAP =
       ClusterMap.of(
           1,
@@ -57,13 +58,16 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
 
   final List<TestShard> shards;
   final HistoryCheck history;
+  final BackgroundTasks tasks;
   private final InstantSource clock;
   private final MetadataSnapshots snapshots;
   private final List<ShardTier> tiers;
+  private volatile boolean isSnapshotting;
 
   /** Opens the stores in the subdirectories 0 and 1 of a disk. */
   TieredNode(Path disk, DatabaseTier databases, Duration localRetention, InstantSource clock) {
     this.clock = clock;
+    tasks = new BackgroundTasks(this::nanoTime);
     shards = Stream.of(0, 1).map(n -> new TestShard(disk.resolve(n.toString()), n, clock)).toList();
     var all = new ReplicatedShards(LAYOUT, n -> shards.get(n).shard);
     history =
@@ -76,7 +80,16 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
             this);
     snapshots =
         new MetadataSnapshots(
-            all, databases.catalog(), history, this::archiveId, clock::millis, this);
+            all,
+            databases.catalog(),
+            history,
+            this::archiveId,
+            new MetadataSnapshots.Limits(
+                SNAPSHOT_HEAP_BYTES, Duration.ofSeconds(1), () -> Duration.ofDays(1)),
+            clock::millis,
+            this,
+            tasks);
+    shards.forEach(one -> one.listen(changes -> snapshots.onChanged(one.shard.number(), changes)));
     var config =
         new ArchiveConfig(
             true,
@@ -100,7 +113,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
             clock::millis,
             this,
             this);
-    var tasks = new BackgroundTasks(this::nanoTime);
+
     tiers = all.map(shard -> new ShardTier(shard, context, tasks));
   }
 
@@ -150,7 +163,20 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
       assertThat(tiers.get(shard).problems())
           .noneMatch(problem -> problem.contains("internal error"));
     }
+    isSnapshotting = true;
     snapshots.step();
+    isSnapshotting = false;
+  }
+
+  /** Runs an action after each store read of the snapshot task. */
+  void afterSnapshotRead(TestShard shard, Runnable action) {
+    Thread stepping = Thread.currentThread();
+    shard.afterRead =
+        () -> {
+          if (isSnapshotting && Thread.currentThread() == stepping) {
+            action.run();
+          }
+        };
   }
 
   List<LostRange> lost() {

@@ -9,9 +9,11 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -24,17 +26,21 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.LocalReplica;
+import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.retention.MaxAgeTask;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.time.ManualScheduler;
 
 /** Follows three messages through archiving, which is durable after 20 s, and eviction at 100 s. */
 class TieredStorageTest {
@@ -136,7 +142,7 @@ class TieredStorageTest {
         MessageFrame.decode(original).toBuilder().setSubject("ORDERS").build().toByteArray();
     rows.put(2L, StoredMessage.ofFrame(ORDERS, altered));
 
-    run(20);
+    run(30);
     assertThat(requireNonNull(rows.get(2L)).frame()).isEqualTo(original);
     assertThat(evictedId()).isZero();
 
@@ -160,7 +166,7 @@ class TieredStorageTest {
 
   @Test
   void reportsAMissingFirstOrLastRowAsLost() throws Exception {
-    run(120);
+    run(130);
     rows.keySet().retainAll(List.of(2L));
     LocalReplica reads = readsWithArchive();
 
@@ -187,6 +193,97 @@ class TieredStorageTest {
     assertThat(tail.completeTo()).isLessThanOrEqualTo(3L + tail.messages().size());
   }
 
+  /** Regression test: each message was verified with its own query as soon as it was old enough. */
+  @Test
+  void evictsASteadySubjectInRuns() throws Exception {
+    Set<Long> evictedIds = new HashSet<>();
+
+    for (int second = 0; second < 500; second++) {
+      replica.publish(Stream.of("orders"));
+      now = now.plusSeconds(1);
+      node.step(-1);
+      evictedIds.add(evictedId());
+    }
+
+    assertThat(evictedIds).hasSizeLessThan(20);
+    assertThat(evictedId()).as("after 1.25 times the retention").isGreaterThanOrEqualTo(375);
+  }
+
+  @Test
+  void reportsEvictionAndRemovalThatAchieveNothing() throws Exception {
+    archive.shortfall = "one replica";
+    stalledShard = 1 - replica.shard.number();
+    node.shards.get(stalledShard).publish(Stream.of("unarchived"));
+    run(40);
+    replica.apply(Command.purgeSubject(ORDERS, 1));
+
+    run(1_000);
+
+    assertThat(overdueTasks()).containsOnly("eviction", "archive-removal", "metadata-snapshot");
+    archive.shortfall = null;
+    stalledShard = -1;
+    run(100);
+    assertThat(node.tasks.problems()).isEmpty();
+  }
+
+  @Test
+  void reportsArchivingWhoseWritesNeverBecomeDurable() throws Exception {
+    for (int i = 0; i < 100; i++) {
+      archive.outages++;
+      run(10);
+    }
+
+    assertThat(overdueTasks()).contains("archive");
+  }
+
+  private List<String> overdueTasks() {
+    return node.tasks.problems().stream()
+        .filter(problem -> problem.contains("shard " + replica.shard.number() + " is overdue"))
+        .map(problem -> problem.split(" ", -1)[2])
+        .toList();
+  }
+
+  /**
+   * Regression test: every pass searched the archive for a cutoff that had not reached a message.
+   */
+  @Test
+  void maxAgeReadsTheArchiveOnlyIfAMessageMayBeDue() throws Exception {
+    replica.apply(Command.updateSubject(ORDERS, new SettingsChange(null, null, null, 1_000, null)));
+    run(500);
+    replica.publish(Stream.of("orders"));
+    run(300);
+    replica.publish(Stream.of("orders"));
+    run(400);
+    ManualScheduler timer = new ManualScheduler();
+    var task =
+        new MaxAgeTask(shardWithArchive(new ReadAheadCache(0, timer)), timer, replica::millis);
+    long before = archive.reads;
+
+    for (int pass = 0; pass < 20; pass++) {
+      replica.publish(Stream.of("other"));
+      timer.advance(Duration.ofSeconds(1));
+      task.step();
+    }
+    assertThat(replica.shard.reader().firstId(ORDERS)).isEqualTo(4);
+    assertThat(archive.reads - before).isOne();
+
+    now = now.plusSeconds(400);
+    for (int pass = 0; pass < 4; pass++) {
+      timer.advance(Duration.ofSeconds(1));
+      task.step();
+    }
+    assertThat(replica.shard.reader().firstId(ORDERS)).isEqualTo(5);
+  }
+
+  @Test
+  void searchForATimeAfterTheLastMessageDoesNotReadTheArchive() throws Exception {
+    run(130);
+    long before = archive.reads;
+
+    assertThat(readsWithArchive().firstIdAtOrAfter(ORDERS, now.toEpochMilli()).join()).isEqualTo(4);
+    assertThat(archive.reads).isEqualTo(before);
+  }
+
   private void afterLookups(int count, Command... commands) {
     var left = new AtomicInteger(count);
     replica.afterRead =
@@ -198,6 +295,10 @@ class TieredStorageTest {
   }
 
   private LocalReplica readsWithArchive() {
+    return shardWithArchive(new ReadAheadCache(1 << 20, replica.timer)).local();
+  }
+
+  private ReplicatedShard shardWithArchive(ReadAheadCache cache) {
     var context =
         new ReplicatedShard.Context(
             "n1",
@@ -208,9 +309,9 @@ class TieredStorageTest {
             replica.timer,
             replica::millis,
             20_000,
-            new SharedArchive(archive, Long.MAX_VALUE),
+            new SharedArchive(archive, Long.MAX_VALUE, cache),
             shard -> List.of("n1"));
-    return new ReplicatedShard(0, replica, replica.shard.reader(), replica, context).local();
+    return new ReplicatedShard(0, replica, replica.shard.reader(), replica, context);
   }
 
   private long evictedId() {

@@ -19,6 +19,7 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.RangeSize;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
 
@@ -263,14 +264,14 @@ public final class CassandraArchive implements Archive {
 
   @Override
   public CompletableFuture<MessageRange> read(
-      Subject subject, long fromId, long toId, int maxBytes) {
-    return connection.afterFirstAttempt(() -> reads.read(subject, fromId, toId, maxBytes));
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+    return connection.afterFirstAttempt(() -> reads.read(subject, fromId, toId, maxBytes, size));
   }
 
   @Override
   public CompletableFuture<MessageRange> readIntact(
-      Subject subject, long fromId, long toId, int maxBytes) {
-    return reads.readIntact(subject, fromId, toId, maxBytes);
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+    return reads.readIntact(subject, fromId, toId, maxBytes, size);
   }
 
   @Override

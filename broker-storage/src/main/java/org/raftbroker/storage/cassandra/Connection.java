@@ -54,12 +54,16 @@ final class Connection implements AutoCloseable {
    */
   record Connected(CqlSession session, int version, Map<Cql, PreparedStatement> prepared) {
     BoundStatement bind(Cql statement, Object... values) {
+      return statement(statement).bind(values);
+    }
+
+    PreparedStatement statement(Cql statement) {
       PreparedStatement found = prepared.get(statement);
       if (found == null) {
         throw new ArchiveException(
             "the keyspace has not been migrated to the cluster's feature level yet; try again");
       }
-      return found.bind(values);
+      return found;
     }
   }
 

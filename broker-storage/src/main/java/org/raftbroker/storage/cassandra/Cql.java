@@ -30,9 +30,9 @@ enum Cql {
 
   INSERT_COLUMNS(
       FeatureLevel.RECOVERY,
-      "INSERT INTO %s.messages (subject, bucket, id, parts, "
+      "INSERT INTO %s.messages (subject, bucket, id, "
           + MessageColumns.NAMES
-          + ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP :micros AND TTL :seconds"),
+          + ", parts) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ? AND TTL ?"),
   INSERT_BODY_PART(
       FeatureLevel.RECOVERY,
       "INSERT INTO %s.large_frames (subject, id, part, body) VALUES (?, ?, ?, ?)"

@@ -6,6 +6,7 @@ import com.datastax.oss.driver.api.core.data.ByteUtils;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -16,11 +17,15 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.RangeSize;
 
 /** Reads messages by ID, by range, and by the time at which they were published. */
 record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
   /** Maximum number of buckets that one query of the index returns. */
   private static final int INDEX_ROWS = 64;
+
+  /** Maximum number of buckets that one range read queries at the same time. */
+  private static final int CONCURRENT_BUCKETS = 16;
 
   private static final String READ = "a message read";
 
@@ -36,13 +41,42 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes) {
-    return new Run(subject, fromId, toId, maxBytes, false).next();
+  CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+    return read(subject, fromId, toId, maxBytes, size, false);
   }
 
   CompletableFuture<MessageRange> readIntact(
-      Subject subject, long fromId, long toId, int maxBytes) {
-    return new Run(subject, fromId, toId, maxBytes, true).next();
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
+    return read(subject, fromId, toId, maxBytes, size, true);
+  }
+
+  /** Reads a few adjacent buckets concurrently, if the caller wants about all that they contain. */
+  private CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size, boolean isVerifying) {
+    long lastBucket = Buckets.bucket(toId);
+    boolean isConcurrent =
+        size.maxBytes() <= 2L * maxBytes
+            && lastBucket - Buckets.bucket(fromId) < CONCURRENT_BUCKETS;
+    long firstToId = isConcurrent ? Math.min(toId, Buckets.lastId(Buckets.bucket(fromId))) : toId;
+    CompletableFuture<MessageRange> first =
+        new Run(subject, fromId, firstToId, maxBytes, size, isVerifying).next();
+    if (firstToId == toId) {
+      return first;
+    }
+    CompletableFuture<MessageRange> rest =
+        read(subject, firstToId + 1, toId, maxBytes, size, isVerifying);
+    return first.thenCompose(
+        head ->
+            head.knownHead() < firstToId
+                ? first
+                : rest.thenApply(tail -> concat(head, tail, maxBytes)));
+  }
+
+  private static MessageRange concat(MessageRange head, MessageRange tail, int maxBytes) {
+    List<StoredMessage> all = new ArrayList<>(head.messages());
+    all.addAll(tail.messages());
+    return new MessageRange(all, tail.knownHead()).slice(0, maxBytes);
   }
 
   /** Uses binary search, because the publish time never decreases with the ID. */
@@ -52,7 +86,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       return CompletableFuture.completedFuture(fromId);
     }
     long middle = fromId + (toId - fromId) / 2;
-    return readIntact(subject, middle, toId, 1)
+    return readIntact(subject, middle, toId, 1, RangeSize.UNKNOWN)
         .thenCompose(
             read -> {
               StoredMessage found = read.messages().isEmpty() ? null : read.messages().get(0);
@@ -106,7 +140,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   private CompletableFuture<StoredMessage> message(Subject subject, Row row) {
     CompletableFuture<StoredMessage> message =
-        frame(subject, row).thenApply(frame -> decode(subject, row.getLong(0), frame));
+        frame(subject, row).thenApply(frame -> decode(subject, MessageColumns.id(row), frame));
     if (MessageColumns.areSelected(row)) {
       return message;
     }
@@ -137,20 +171,18 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
 
   /** Returns the frame of a row in either format; empty if the row has no content. */
   private CompletableFuture<byte[]> frame(Subject subject, Row row) {
-    ByteBuffer inline = row.getByteBuffer(1);
-    if (inline != null) {
-      return CompletableFuture.completedFuture(ByteUtils.getArray(inline));
+    if (!row.isNull(1)) {
+      return CompletableFuture.completedFuture(
+          ByteUtils.getArray(Objects.requireNonNull(row.getByteBuffer(1))));
     }
     if (!MessageColumns.arePresent(row)) {
       return joinParts(Cql.SELECT_PART, subject, row.getLong(0), row.getInt(2));
     }
-    if (row.getInt(2) > 0) {
+    if (!row.isNull(2) && row.getInt(2) > 0) {
       return joinParts(Cql.SELECT_BODY_PART, subject, row.getLong(0), row.getInt(2))
           .thenApply(body -> MessageColumns.frame(subject, row, ByteBuffer.wrap(body)));
     }
-    ByteBuffer body = row.getByteBuffer("body");
-    return CompletableFuture.completedFuture(
-        body == null ? new byte[0] : MessageColumns.frame(subject, row, body));
+    return CompletableFuture.completedFuture(MessageColumns.frame(subject, row));
   }
 
   private StoredMessage decode(Subject subject, long id, byte[] frame) {
@@ -211,6 +243,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private final Subject subject;
     private final long toId;
     private final int maxBytes;
+    private final RangeSize size;
     private final boolean isVerifying;
     private final boolean usesIndex;
     private final List<StoredMessage> found = new ArrayList<>();
@@ -218,7 +251,14 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private long nextId;
     private long bytes;
 
-    Run(Subject subject, long fromId, long toId, int maxBytes, boolean isVerifying) {
+    Run(
+        Subject subject,
+        long fromId,
+        long toId,
+        int maxBytes,
+        RangeSize size,
+        boolean isVerifying) {
+      this.size = size;
       this.isVerifying = isVerifying;
       this.usesIndex = !isVerifying || toId - fromId >= Archive.EXHAUSTIVE_IDS;
       this.subject = subject;
@@ -234,8 +274,8 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       }
       long bucket = Buckets.bucket(nextId);
       long lastId = Math.min(toId, Buckets.lastId(bucket));
-      int limit = sizes.rows(subject, maxBytes - bytes);
-      long expectedBytes = sizes.responseBytes(subject, Math.min(limit, lastId - nextId + 1));
+      int limit = sizes.rows(subject, maxBytes - bytes, size);
+      long expectedBytes = sizes.responseBytes(subject, Math.min(limit, lastId - nextId + 1), size);
       return requests
           .read(
               READ,
@@ -250,7 +290,9 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
               rows -> {
                 List<Row> page = new ArrayList<>();
                 rows.currentPage().forEach(page::add);
-                learnSizes(page);
+                if (!size.isKnown()) {
+                  learnSizes(page);
+                }
                 return take(page, 0)
                     .thenCompose(
                         taken -> {

@@ -189,9 +189,12 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
         inserts.add(connected.bind(Cql.DELETE_MESSAGE, micros - 1, subject, bucket, id));
       }
       if (hasColumns()) {
-        BoundStatement key = connected.bind(Cql.INSERT_COLUMNS, subject, bucket, id);
         inserts.add(
-            MessageColumns.bind(key.setLong("micros", micros).setInt("seconds", ttl), frame));
+            MessageColumns.bind(
+                connected.statement(Cql.INSERT_COLUMNS).boundStatementBuilder(),
+                message,
+                micros,
+                ttl));
       } else {
         Cql insert = isLarge(message) ? Cql.INSERT_LARGE : Cql.INSERT_FRAME;
         Object value = isLarge(message) ? Buckets.parts(frame.length) : ByteBuffer.wrap(frame);

@@ -29,7 +29,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
           "V1_2__subject_settings.sql",
           "V3_1__archive_id.sql",
           "V3_2__recovery.sql",
-          "V4_1__consistent_recovery.sql");
+          "V4_1__consistent_recovery.sql",
+          "V6_1__snapshot_deltas.sql");
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 
@@ -136,7 +137,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     String sql =
         """
         SELECT privilege || ' on ' || name
-        FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids', 'snapshots', 'snapshot_pages', 'recoveries']) AS name,
+        FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids', 'snapshots', 'snapshot_pages', 'snapshot_deltas', 'recoveries']) AS name,
           unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege
         WHERE NOT has_table_privilege(to_regclass(name), privilege)""";
     List<String> missing = Sql.query(connection, sql, row -> row.getString(1));

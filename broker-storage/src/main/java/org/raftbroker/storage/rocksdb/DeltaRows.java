@@ -6,11 +6,14 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -105,6 +108,24 @@ final class DeltaRows {
       return db.get(rowKey(key));
     }
     return value.length == 0 ? null : value;
+  }
+
+  /**
+   * Returns those of the subjects that have neither a row nor a value in a delta.
+   *
+   * @param subjects adjacent subjects in name order
+   */
+  Set<Subject> absent(long epoch, List<Subject> subjects) {
+    Set<Subject> absent = new HashSet<>(subjects);
+    absent.removeIf(subject -> isRecent(new CursorKey(epoch, subject)));
+    if (!absent.isEmpty()) {
+      byte[] first = rowKey(new CursorKey(epoch, subjects.get(0)));
+      byte[] last = rowKey(new CursorKey(epoch, subjects.get(subjects.size() - 1)));
+      for (byte[] key : db.keys(db.rows, first, Arrays.copyOf(last, last.length + 1))) {
+        absent.remove(Subject.accepted(Rows.text(key, 1)));
+      }
+    }
+    return absent;
   }
 
   /** Returns whether a delta overrides the row of a key. */

@@ -4,9 +4,11 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -25,21 +27,69 @@ import org.rocksdb.WriteBatch;
  * index. Only the apply thread writes; any thread may read.
  */
 final class PendingRows {
+  /** Heap usage of a cached row with its key and map entry, excluding the subject name. */
+  private static final int CACHED_ROW_BYTES = 160;
+
   private final Database db;
   // Guarded by itself, so that a reader cannot miss an entry that moves.
   private final NavigableSet<Pending> recent = new TreeSet<>();
   private final DeltaRows bySubject;
+  private final LongSupplier maxBytes;
+
+  // The rows that were read last, oldest first, with DELETED for a missing row. A job's lease, its
+  // settlement and the retirement of their delta all need the same row. Confined to the apply
+  // thread.
+  private final Map<CursorKey, byte[]> cachedRows = new LinkedHashMap<>();
+  private long cachedBytes;
 
   /**
-   * @param maxBytes the maximum heap memory used by delta entries
+   * @param maxBytes the maximum heap memory for delta entries, and again for cached rows
    */
   PendingRows(Database db, LongSupplier maxBytes) {
     this.db = db;
+    this.maxBytes = maxBytes;
     this.bySubject = new DeltaRows(db, Rows.PENDING, Rows.PENDING_DELTA, maxBytes, new ByTime());
   }
 
   @Nullable Pending get(CursorKey key) {
     return decode(key, bySubject.get(key));
+  }
+
+  /** Like {@link #get}, for the apply thread only. */
+  @Nullable Pending getAndCache(CursorKey key) {
+    if (bySubject.isRecent(key)) {
+      return get(key);
+    }
+    byte[] row = cachedRows.get(key);
+    if (row == null) {
+      row = Objects.requireNonNullElse(bySubject.get(key), DeltaRows.DELETED);
+      cache(key, row);
+    }
+    return decode(key, row);
+  }
+
+  /** Like {@link DeltaRows#absent}, for the apply thread only. */
+  Set<Subject> absent(long epoch, List<Subject> subjects) {
+    Set<Subject> absent = bySubject.absent(epoch, subjects);
+    absent.forEach(subject -> cache(new CursorKey(epoch, subject), DeltaRows.DELETED));
+    return absent;
+  }
+
+  private void cache(CursorKey key, byte[] row) {
+    cachedBytes += cachedRows.put(key, row) == null ? heapBytes(key) : 0;
+    while (cachedBytes > maxBytes.getAsLong()) {
+      uncache(cachedRows.keySet().iterator().next());
+    }
+  }
+
+  private byte @Nullable [] uncache(CursorKey key) {
+    byte[] row = cachedRows.remove(key);
+    cachedBytes -= row == null ? 0 : heapBytes(key);
+    return row;
+  }
+
+  private static int heapBytes(CursorKey key) {
+    return CACHED_ROW_BYTES + key.subject().name().length();
   }
 
   /** Implements {@code GroupReader.pending}. */
@@ -95,6 +145,8 @@ final class PendingRows {
       throws RocksDBException {
     Runnable written = bySubject.write(batch, logIndex, changed, PendingRows::encode, endedEpochs);
     for (long epoch : endedEpochs) {
+      cachedRows.clear();
+      cachedBytes = 0;
       batch.deleteRange(Rows.numbers(Rows.DUE, epoch), Rows.after(Rows.DUE, epoch));
     }
     return written;
@@ -115,7 +167,8 @@ final class PendingRows {
     @Override
     public boolean retiring(WriteBatch batch, CursorKey key, byte[] rowKey, byte[] value)
         throws RocksDBException {
-      Pending before = decode(key, db.get(rowKey));
+      byte[] cached = uncache(key);
+      Pending before = decode(key, cached == null ? db.get(rowKey) : cached);
       Pending after = decode(key, value);
       if (before != null) {
         batch.delete(dueKey(before));

@@ -12,8 +12,8 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.SubjectState;
 
 /**
- * A size-bounded cache of the states of recently changed subjects. Only the apply thread adds
- * states, so a reader can never replace a new state with an old one. Any thread may read.
+ * A size-bounded cache of the states of recently used subjects. Only the apply thread adds states,
+ * so a reader can never replace a new state with an old one. Any thread may read.
  *
  * <p>With many subjects, a state is packed into one small array, which halves its size, and the
  * garbage collector's work. With few, packing would only cost CPU time.

@@ -140,7 +140,7 @@ abstract class RocksShardReader implements ShardReader {
         });
   }
 
-  private static SubjectState converted(RocksShardStore store, SubjectState state) {
+  static SubjectState converted(RocksShardStore store, SubjectState state) {
     Rows.Position position = store.position;
     ArchiveState archive = position.archive();
     return archive.isTiered(position.level())
@@ -165,6 +165,16 @@ abstract class RocksShardReader implements ShardReader {
         store -> {
           SubjectState state = store.subjectRows.lagging(subject);
           return state == null ? List.of() : store.tier.ranges(state.number(), fromId, limit);
+        });
+  }
+
+  @Override
+  public List<Changes.SizeMark> sizeMarks(Subject subject, long fromId, long bytes) {
+    return read(
+        subject,
+        store -> {
+          SubjectState state = store.subjectRows.get(subject);
+          return state == null ? List.of() : store.tier.sizeMarks(subject, state, fromId, bytes);
         });
   }
 

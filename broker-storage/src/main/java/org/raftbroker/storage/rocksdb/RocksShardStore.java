@@ -377,7 +377,7 @@ public final class RocksShardStore implements AutoCloseable {
     if (!changed.isDeleted() && changed.createdAtMillis() < nowMillis) {
       return true;
     }
-    SubjectState before = view.subject(subject);
+    SubjectState before = reader.subject(subject);
     return before != null && !before.isDeleted();
   }
 

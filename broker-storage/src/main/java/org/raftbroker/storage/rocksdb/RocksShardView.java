@@ -6,13 +6,16 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.LegacyFormat;
@@ -48,6 +51,24 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
   public List<LogDeadLetter> allDeadLetters(
       Group group, String afterSubject, long afterId, int limit) {
     return store.groups.deadLetters(group, afterSubject, afterId, limit, HashRange.ALL);
+  }
+
+  @Override
+  public @Nullable SubjectState subject(Subject subject) {
+    SubjectState state = store.subjectRows.getAndCache(subject);
+    return state == null ? null : converted(store, state);
+  }
+
+  @Override
+  public Set<Subject> untouched(Group group, List<Subject> subjects) {
+    Set<Subject> untouched = store.cursors.absent(group.epoch(), subjects);
+    untouched.retainAll(store.pending.absent(group.epoch(), subjects));
+    return untouched;
+  }
+
+  @Override
+  public @Nullable Pending pending(Group group, Subject subject) {
+    return store.pending.getAndCache(new GroupChanges.CursorKey(group.epoch(), subject));
   }
 
   @Override

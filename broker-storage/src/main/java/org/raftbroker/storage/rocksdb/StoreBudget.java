@@ -26,11 +26,12 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
 
   /** Returns the heap budget for subject states and settings together. */
   long subjectBytes() {
-    return heapBytes / shares - 3 * cacheBytes();
+    return heapBytes / shares - 4 * cacheBytes();
   }
 
   /**
-   * Returns the heap budget for each of three caches: idempotency keys, cursors and pending work.
+   * Returns the heap budget for each of four caches: idempotency keys, cursors, and the deltas and
+   * rows of pending work.
    */
   long cacheBytes() {
     return heapBytes / shares / 16;

@@ -1,6 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
@@ -33,9 +34,23 @@ record SubjectRows(Database db, RecentSubjects recent) {
   /** Returns a subject's current state, or null if it has none. */
   @Nullable SubjectState get(Subject subject) {
     SubjectState known = recent.get(subject);
-    if (known != null) {
-      return known;
+    return known == null ? read(subject) : known;
+  }
+
+  /**
+   * Like {@link #get}, for the apply thread only. It caches the state, because a group's steps
+   * usually read a subject in several entries in a row.
+   */
+  @Nullable SubjectState getAndCache(Subject subject) {
+    SubjectState known = recent.get(subject);
+    SubjectState state = known == null ? read(subject) : known;
+    if (known == null && state != null) {
+      recent.putAll(Map.of(subject, state));
     }
+    return state;
+  }
+
+  private @Nullable SubjectState read(Subject subject) {
     byte[] row = db.get(Rows.subjectKey(subject.name()));
     return row == null ? null : complete(subject, row);
   }

@@ -4,8 +4,10 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.Changes.SizeMark;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
@@ -31,6 +33,32 @@ record TierRows(Database db) {
         Rows.after(Rows.EVICTED, number),
         limit,
         row -> Rows.valueOf(row.value()) < fromId ? null : decode(row));
+  }
+
+  /** Implements {@code TierReader.sizeMarks}. Thread-safe. */
+  List<SizeMark> sizeMarks(Subject subject, SubjectState state, long fromId, long bytes) {
+    SizeMark start = new SizeMark(subject, 0, 0);
+    SizeMark head = new SizeMark(subject, state.lastId(), state.kept().publishedBytes());
+    if (head.publishedBytes() < SizeMark.BYTES) {
+      return List.of(start, head);
+    }
+    long number = state.number();
+    Function<Row, SizeMark> decode =
+        row -> new SizeMark(subject, Rows.number(row.key(), 1), Rows.valueOf(row.value()));
+    Row before =
+        db.last(
+            Rows.numbers(Rows.SIZE_MARK, number, 0),
+            Rows.numbers(Rows.SIZE_MARK, number, fromId - 1));
+    SizeMark first = before == null ? start : decode.apply(before);
+    long endBytes = first.publishedBytes() + SizeMark.BYTES + bytes;
+    List<SizeMark> last =
+        db.list(
+            db.rows,
+            Rows.numbers(Rows.SIZE_MARK, number, fromId),
+            Rows.after(Rows.SIZE_MARK, number),
+            1,
+            row -> Rows.valueOf(row.value()) < endBytes ? null : decode.apply(row));
+    return List.of(first, last.isEmpty() ? head : last.get(0));
   }
 
   private static EvictedRange decode(Row row) {

@@ -35,6 +35,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.RangeSize;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.SystemScheduler;
 
@@ -82,6 +83,24 @@ final class CassandraArchiveTest {
             assertThat(fetch(subject, message.id()).frame()).isEqualTo(message.frame());
           }
         });
+  }
+
+  @Test
+  void readOfAKnownSizeJoinsItsBucketsInOrderAndWithinItsLimit() {
+    Subject subject = new Subject("sized");
+    List<StoredMessage> written = new ArrayList<>(messages(subject, 1_000, 2_047));
+    written.addAll(messages(subject, 3_500, 4_500));
+    write(written);
+    int bytes = written.stream().mapToInt(message -> message.frame().length).sum();
+    RangeSize size = RangeSize.within(bytes, written.size());
+
+    assertSame(archive.read(subject, 1, 5_000, bytes + 1, size).join(), written, 5_000);
+    MessageRange part = archive.read(subject, 1, 5_000, bytes * 3 / 4, size).join();
+    assertSame(
+        part,
+        written.stream().filter(one -> one.id() <= part.completeTo()).toList(),
+        part.completeTo());
+    assertThat(part.completeTo()).isBetween(3_500L, 4_400L);
   }
 
   @Test

@@ -3,6 +3,7 @@ package org.raftbroker.storage.postgres;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -319,6 +320,54 @@ final class PostgresCatalogTest {
     tables.discardSnapshots(HashRange.ALL, new Recovery(40, 41, 90, 0, Map.of(), false, false));
     assertThat(tables.snapshots()).isEmpty();
     assertThat(tables.pageHashes(HashRange.ALL)).isEmpty();
+  }
+
+  @Test
+  void snapshotHasOnlyItsSavedDeltasAndIsRejectedIfOneIsMissing() {
+    RecoveryTables tables = openRecoveryTables();
+    tables.putDelta(HashRange.ALL, 7, 0, new byte[] {0});
+    tables.save(withDeltas(1, 7, 1), new Incarnation(1, 1));
+    tables.putDelta(HashRange.ALL, 7, 2, new byte[] {2});
+
+    assertThatThrownBy(() -> tables.save(withDeltas(2, 7, 3), new Incarnation(1, 1)))
+        .hasMessageContaining("interrupted the metadata snapshot");
+    assertThat(tables.snapshots()).containsExactly(withDeltas(1, 7, 1));
+    assertThat(tables.deltas(withDeltas(1, 7, 1), 0)).containsExactly(new byte[] {0});
+    assertThatThrownBy(() -> tables.deltas(withDeltas(2, 7, 3), 0))
+        .hasMessageContaining("replaced");
+  }
+
+  @Test
+  void keepsAReplacedBaseUntilTheCurrentLeaderDeletesIt() {
+    RecoveryTables tables = openRecoveryTables();
+    for (int base = 1; base <= 2; base++) {
+      tables.putDelta(HashRange.ALL, base, 0, new byte[1]);
+      tables.save(withDeltas(base, base, 1), new Incarnation(1, 1));
+    }
+
+    tables.deleteUnused(withDeltas(1, 1, 1), new Incarnation(1, 1));
+    assertThat(tables.deltas(withDeltas(1, 1, 1), 0)).hasSize(1);
+
+    tables.deleteUnused(withDeltas(2, 2, 1), new Incarnation(1, 1));
+    assertThat(tables.deltas(withDeltas(2, 2, 1), 0)).hasSize(1);
+    assertThatThrownBy(() -> tables.deltas(withDeltas(1, 1, 1), 0))
+        .hasMessageContaining("replaced");
+  }
+
+  private RecoveryTables openRecoveryTables() {
+    catalog.raiseLevel(FeatureLevel.supported());
+    catalog.open(0, new Incarnation(1, 1));
+    return catalog.recoveryTables();
+  }
+
+  private static RecoveryTables.Snapshot withDeltas(long millis, long baseId, int deltas) {
+    return new RecoveryTables.Snapshot(
+        HashRange.ALL,
+        millis,
+        List.of(),
+        baseId,
+        deltas,
+        ByteString.copyFromUtf8("header " + millis));
   }
 
   @Test

@@ -91,7 +91,7 @@ final class Engine
             read -> (cluster.world.isTaskBlocking ? INLINE : diskReads).execute(read),
             node::millis,
             LEADERLESS_MILLIS,
-            cluster.tier == null ? null : cluster.tier.forShards(),
+            cluster.tier == null ? null : cluster.tier.forShards(timer),
             shard -> Node.IDS);
     int known = cluster.first.count();
     for (int shard = known; shard < node.replicas.size(); shard++) {

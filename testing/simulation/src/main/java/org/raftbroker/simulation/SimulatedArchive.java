@@ -28,6 +28,7 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.RangeSize;
 
 /**
  * A model of Cassandra. It can fail requests, respond late, lose writes that were not fsynced, and
@@ -227,13 +228,13 @@ final class SimulatedArchive implements Archive {
 
   @Override
   public CompletableFuture<MessageRange> read(
-      Subject subject, long fromId, long toId, int maxBytes) {
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
     return later(() -> requireIntact(subject, fromId, range(subject, fromId, toId, maxBytes)));
   }
 
   @Override
   public CompletableFuture<MessageRange> readIntact(
-      Subject subject, long fromId, long toId, int maxBytes) {
+      Subject subject, long fromId, long toId, int maxBytes, RangeSize size) {
     return now(() -> range(subject, fromId, toId, maxBytes));
   }
 

@@ -16,6 +16,7 @@ import java.util.function.Predicate;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
@@ -34,6 +35,7 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.RecoveryTables;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
@@ -65,8 +67,8 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     this.enabledNanos = world.between(0, 20_000).toNanos();
   }
 
-  SharedArchive forShards() {
-    return new SharedArchive(archive, config.maxBacklogBytes());
+  SharedArchive forShards(Scheduler timer) {
+    return new SharedArchive(archive, config.maxBacklogBytes(), new ReadAheadCache(1 << 20, timer));
   }
 
   /** Starts the archive tasks of a shard, which end with the node's process. */
