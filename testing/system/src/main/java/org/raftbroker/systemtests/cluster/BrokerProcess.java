@@ -283,6 +283,27 @@ public final class BrokerProcess {
     return procValue("io", "wchar");
   }
 
+  /** Returns the CPU time of each live thread by its ID, except for the JIT compilers. */
+  public Map<Long, Long> cpuMillisByThread() throws IOException {
+    Map<Long, Long> millis = new HashMap<>();
+    try (var threads = Files.newDirectoryStream(Path.of("/proc/" + pid(), "task"))) {
+      for (Path thread : threads) {
+        try {
+          if (!Files.readString(thread.resolve("comm")).contains("Compiler")) {
+            long nanos =
+                Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ", -1)[0]);
+            millis.put(Long.valueOf(thread.getFileName().toString()), nanos / 1_000_000);
+          }
+        } catch (IOException e) {
+          if (Files.exists(thread)) { // otherwise, the thread has just ended
+            throw e;
+          }
+        }
+      }
+    }
+    return millis;
+  }
+
   private long procValue(String file, String key) {
     try (Stream<String> lines = Files.lines(Path.of("/proc/" + pid(), file))) {
       return lines

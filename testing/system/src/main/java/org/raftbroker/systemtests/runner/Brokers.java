@@ -145,6 +145,14 @@ final class Brokers {
     runsPreviousRelease = false;
   }
 
+  /** Makes the stopped nodes start with the current build, if they ran the previous release. */
+  void installCurrentBuild() {
+    if (runsPreviousRelease) {
+      all().forEach(n -> cluster.node(n).install(ServerProgram.launcher()));
+      runsPreviousRelease = false;
+    }
+  }
+
   /** Returns all nodes to the previous release with a rolling restart. */
   void rollBack() {
     restartAll(ServerProgram.previousRelease(), settings::ofPreviousRelease);

@@ -1,7 +1,11 @@
 package org.raftbroker.systemtests.runner;
 
+import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
+import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -110,6 +114,36 @@ final class Databases {
   private static boolean hasSubject(LocalPostgres server, String subject) throws SQLException {
     return count(server, "SELECT count(*) FROM raftbroker.subjects WHERE name = '" + subject + "'")
         > 0;
+  }
+
+  /** Keeps the timing of checkpoints from changing the size of the WAL. */
+  void disableFullPageWrites() throws SQLException {
+    try (Connection connection =
+            DriverManager.getConnection(
+                primary.jdbcUrl(), "postgres", primary.account().password());
+        Statement statement = connection.createStatement()) {
+      statement.execute("ALTER SYSTEM SET full_page_writes = off");
+      statement.execute("SELECT pg_reload_conf()");
+    }
+  }
+
+  /** Opens a session, which the caller closes. */
+  CqlSession connectToCassandra() {
+    String[] address = cassandra.contactPoints().get(0).split(":", -1);
+    return CqlSession.builder()
+        .addContactPoint(new InetSocketAddress(address[0], Integer.parseInt(address[1])))
+        .withLocalDatacenter("datacenter1")
+        .withConfigLoader(
+            DriverConfigLoader.programmaticBuilder()
+                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, Wait.WAIT_LIMIT)
+                .withBoolean(DefaultDriverOption.METADATA_SCHEMA_ENABLED, false)
+                .build())
+        .build();
+  }
+
+  /** Returns the result of a query for one number on the primary. */
+  long count(String query) throws SQLException {
+    return count(primary, query);
   }
 
   static long count(LocalPostgres server, String query) throws SQLException {

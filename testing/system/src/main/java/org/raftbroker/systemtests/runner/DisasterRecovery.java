@@ -244,6 +244,7 @@ final class DisasterRecovery {
 
   private void restore(String settings) {
     testbed.brokers().all().forEach(testbed.brokers()::killAndErase);
+    testbed.brokers().installCurrentBuild();
     testbed.brokers().configureAll("restore: " + settings);
     report.print(brokerServer(1, "--dry-run"));
     awaitRecovered();

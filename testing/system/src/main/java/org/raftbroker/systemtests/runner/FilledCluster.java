@@ -1,22 +1,17 @@
 package org.raftbroker.systemtests.runner;
 
-import java.io.IOException;
 import java.net.HttpURLConnection;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClientAccess;
-import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
@@ -52,19 +47,11 @@ final class FilledCluster {
   }
 
   void start() throws Exception {
-    testbed.<AutoCloseable>own(this::deleteData);
+    testbed.deleteDataOnClose();
     testbed.start(new Random(testbed.plan.seed));
     // Connect to the leader, which saves forwarding and is not the node that the steps stop.
     BrokerClient client = testbed.access().rotated(1 - cluster().leaderOf(0)).connect();
     publisher = testbed.own(client).publisher();
-  }
-
-  private void deleteData() throws IOException {
-    try (Stream<Path> entries = Files.list(testbed.directory)) {
-      entries
-          .filter(path -> Files.isDirectory(path) && !path.equals(testbed.logs()))
-          .forEach(DirectoryTree::delete);
-    }
   }
 
   /** Publishes more bodies, as fast as the cluster accepts them. */

@@ -36,6 +36,7 @@ record NodeSettings(Plan plan, String storage, Optional<Path> certificates) {
     return merge(
         List.of(
             storage,
+            plan.commonSettings,
             certificates.map(all -> SECURITY.formatted(all.resolve("nodes/n" + n))).orElse(""),
             plan.faults.contains(Fault.POWER) ? SMALL_LOG : "",
             plan.forgetAfterSeconds == 0

@@ -20,10 +20,12 @@ import org.raftbroker.proto.MessageResponse;
  */
 final class NumberedMessages {
   private static final int SAMPLES = 1000;
+  private static final long LARGE_PRIME = Integer.MAX_VALUE;
 
   private final String prefix;
   private final int subjects;
   private final int bodyBytes;
+  private final long stride;
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
 
   // Guarded by this.
@@ -33,6 +35,16 @@ final class NumberedMessages {
 
   /** Uses the subjects {@code prefix.0}, {@code prefix.1} and so on, round-robin. */
   NumberedMessages(String prefix, int subjects, int bodyBytes) {
+    this(prefix, subjects, bodyBytes, 1);
+  }
+
+  /** Uses the same subjects round-robin, but in an order that is unrelated to their names. */
+  static NumberedMessages scattered(String prefix, int subjects, int bodyBytes) {
+    return new NumberedMessages(prefix, subjects, bodyBytes, LARGE_PRIME);
+  }
+
+  private NumberedMessages(String prefix, int subjects, int bodyBytes, long stride) {
+    this.stride = stride;
     this.prefix = prefix;
     this.subjects = subjects;
     this.bodyBytes = bodyBytes;
@@ -138,7 +150,7 @@ final class NumberedMessages {
   }
 
   private String subject(int number) {
-    return prefix + "." + number % subjects;
+    return prefix + "." + number * stride % subjects;
   }
 
   private ByteString body(int number) {

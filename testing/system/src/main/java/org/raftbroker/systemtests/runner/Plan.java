@@ -123,6 +123,9 @@ final class Plan {
   /** Locates the build that the initial nodes run, unless the plan includes an upgrade. */
   Supplier<Path> launcher = ServerProgram::launcher;
 
+  /** Node settings in YAML that, unlike {@link #settings}, the previous release gets too. */
+  String commonSettings = "";
+
   @Option(
       names = "--settings",
       paramLabel = "YAML",

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.framework.SizeConverter;
 import org.raftbroker.systemtests.PositiveNumber;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.scale.DatabaseLoad;
 import org.raftbroker.systemtests.scale.DiskEstimate;
 import org.raftbroker.systemtests.scale.Measurement;
 import org.raftbroker.systemtests.scale.ScaleCheck;
@@ -37,6 +38,7 @@ import picocli.CommandLine.Spec;
           + " grows with the size, or a step that should copy only changes writes more with the"
           + " size. After its absence, a node must be in service within a minute, and must have"
           + " written at most three times what it missed.",
+      "Then compares a tenth of the subjects with all, on a cluster with the databases and a consumer group. Fails if queries, WAL bytes or CPU time grow with the subjects, when idle or at a fixed rate.",
       "Needs Linux and a JDK. The data is stored in TMPDIR; a failed run keeps only its logs.",
       "Exit code: 0 passed, 1 failed, 2 invalid option, 3 this machine lacks a prerequisite."
     })
@@ -44,6 +46,10 @@ public final class Scale implements Callable<Integer> {
   private static final long DEFAULT_SIZE = 12L << 30;
   private static final long MIN_SIZE = 10L << 20;
   private static final int SUBJECTS = 1_000_000;
+
+  /** A tenth of these suffices for the load not to use a subject twice before its eviction. */
+  private static final int MIN_SUBJECTS = 20_000;
+
   private static final int BODY_BYTES = 1024;
 
   @Option(
@@ -68,6 +74,14 @@ public final class Scale implements Callable<Integer> {
       converter = PositiveNumber.class,
       description = "How long the absent follower is down. Default: 60.")
   private int absenceSeconds = 60;
+
+  @Option(
+      names = "--subjects",
+      paramLabel = "N",
+      converter = PositiveNumber.class,
+      description =
+          "Runs only the comparison with the databases, on this many subjects. Default: a million, unless --size, --steps or --absence select only the operations.")
+  private @Nullable Integer subjects;
 
   @Option(
       names = "--rate",
@@ -132,6 +146,10 @@ public final class Scale implements Callable<Integer> {
               .neededBytes(transfer.storeBytes());
       return needed > free ? missingSpace(needed, free) : run(home -> transfer(transfer, home));
     }
+    if (subjects != null) {
+      int count = subjects;
+      return run(home -> compareSubjects(count, home));
+    }
     DiskEstimate disk = new DiskEstimate(steps, (long) stepRate() * BODY_BYTES, absence());
     long wanted = size == null ? DEFAULT_SIZE : size;
     long fitting = disk.largestSize(wanted, free);
@@ -143,14 +161,25 @@ public final class Scale implements Callable<Integer> {
           "reduced the size to %s MiB: %s MiB would need %s MiB of disk space, but %s MiB are free"
               .formatted(fitting >> 20, wanted >> 20, disk.neededBytes(wanted) >> 20, free >> 20));
     }
-    return run(home -> compareSizes(fitting, home));
+    return run(
+        home ->
+            compareSizes(fitting, home)
+                + (hasStepOptions() ? "" : "; " + compareSubjects(SUBJECTS, home)));
+  }
+
+  private boolean hasStepOptions() {
+    return Stream.of("--size", "--steps", "--absence").anyMatch(this::isOnCommandLine);
   }
 
   private void validate() {
-    boolean hasStepOptions =
-        Stream.of("--size", "--steps", "--absence").anyMatch(this::isOnCommandLine);
     require(
-        transferSeconds == null || !hasStepOptions,
+        subjects == null || (transferSeconds == null && rate == null && !hasStepOptions()),
+        "--subjects can be combined only with --settings");
+    require(
+        subjects == null || subjects >= MIN_SUBJECTS,
+        "--subjects must be at least " + MIN_SUBJECTS);
+    require(
+        transferSeconds == null || !hasStepOptions(),
         "--size, --steps and --absence do not apply to --long-transfer");
     require(
         transferSeconds != null || !isOnCommandLine("--transfer-rate"),
@@ -233,6 +262,31 @@ public final class Scale implements Callable<Integer> {
         results.add(operations.measure(step));
       }
       operations.stopAndVerify();
+    }
+  }
+
+  private String compareSubjects(int count, Path directory) throws Exception {
+    List<DatabaseLoad> small = measureDatabases(count / 10, directory.resolve("few-subjects"));
+    List<DatabaseLoad> large = measureDatabases(count, directory.resolve("many-subjects"));
+    report
+        .out()
+        .println(
+            DatabaseLoad.table(
+                Stream.concat(small.stream(), large.stream())
+                    .sorted(Comparator.comparing(DatabaseLoad::rate))
+                    .toList()));
+    for (int i = 0; i < large.size(); i++) {
+      large.get(i).growthFrom(small.get(i)).forEach(report::fail);
+    }
+    return "%s and %s subjects with the databases".formatted(count / 10, count);
+  }
+
+  private List<DatabaseLoad> measureDatabases(int count, Path directory) throws Exception {
+    try (Testbed testbed =
+        testbed(NodeSettings.merge(List.of(DatabaseScale.SETTINGS, settings)), directory)) {
+      testbed.plan.storage = Plan.Storage.DATABASES;
+      testbed.deleteDataOnClose();
+      return new DatabaseScale(testbed, count).run();
     }
   }
 

@@ -13,11 +13,13 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClientAccess;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.Firewall;
 import org.raftbroker.systemtests.cluster.LocalCluster;
@@ -159,6 +161,19 @@ final class Testbed implements AutoCloseable {
   <T extends AutoCloseable> T own(T resource) {
     resources.push(resource);
     return resource;
+  }
+
+  /** Makes the testbed keep only its logs. Must precede {@link #start}. */
+  void deleteDataOnClose() {
+    this.<AutoCloseable>own(this::deleteData);
+  }
+
+  private void deleteData() throws IOException {
+    try (Stream<Path> entries = Files.list(directory)) {
+      entries
+          .filter(path -> Files.isDirectory(path) && !path.equals(logs()))
+          .forEach(DirectoryTree::delete);
+    }
   }
 
   Path logs() {
