@@ -170,7 +170,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Background task {{ $labels.task }} is failing or stuck on {{ $labels.instance }}
+          summary: Background task {{ $labels.task }} is failing, stuck or overdue on {{ $labels.instance }}
           description: Run brokerctl cluster to see the shard and the last error.
           runbook: docs/operations/runbooks/nodes.md#background-task-failing
       - alert: RaftBrokerLogLinesDropped

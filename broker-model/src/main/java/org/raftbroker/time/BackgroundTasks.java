@@ -51,7 +51,7 @@ public final class BackgroundTasks {
     return List.copyOf(all);
   }
 
-  /** Returns a description of each task that is failing or stuck. */
+  /** Returns a description of each task that is failing, stuck or overdue. */
   public List<String> problems() {
     return all.stream().flatMap(task -> Stream.ofNullable(task.problem())).toList();
   }

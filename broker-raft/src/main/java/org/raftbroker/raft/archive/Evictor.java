@@ -163,10 +163,14 @@ final class Evictor {
     }
   }
 
+  private Duration passInterval() {
+    Duration share = context.config().localRetention().dividedBy(PASSES_PER_RETENTION);
+    return share.compareTo(MAX_PASS_INTERVAL) < 0 ? share : MAX_PASS_INTERVAL;
+  }
+
   private SubjectCursor beginPass() {
     long nowNanos = context.nanoTime();
-    long intervalNanos = context.config().localRetention().toNanos() / PASSES_PER_RETENTION;
-    nextPassNanos = nowNanos + Math.min(intervalNanos, MAX_PASS_INTERVAL.toNanos());
+    nextPassNanos = nowNanos + passInterval().toNanos();
     Set<Subject> known = nowNanos - nextFullPassNanos < 0 ? candidates : null;
     candidates = new LinkedHashSet<>();
     candidateBytes = 0;
@@ -242,10 +246,13 @@ final class Evictor {
         : Math.min(id, RetentionPlan.settledId(subject, state, reader));
   }
 
-  /** Returns the last message that may expire and is too old to stay in the store; 0 if none. */
+  /**
+   * Returns the last message that may expire and is too old to stay until the next pass; 0 if none.
+   */
   private long lastOverdueId(Subject subject, SubjectState state) {
     long id = Math.min(state.expiringId(), state.archivedId());
-    long keptFromMillis = context.nowMillis() - ArchiveState.MAX_LOCAL_EXPIRY_MILLIS;
+    long keptFromMillis =
+        context.nowMillis() + passInterval().toMillis() - ArchiveState.MAX_LOCAL_EXPIRY_MILLIS;
     return id <= state.removableId() || state.createdAtMillis() >= keptFromMillis
         ? 0
         : Math.min(id, reader.firstIdAtOrAfter(subject, keptFromMillis) - 1);

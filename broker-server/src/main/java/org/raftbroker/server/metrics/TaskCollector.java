@@ -28,7 +28,7 @@ record TaskCollector(BackgroundTasks tasks) implements MultiCollector {
             lastSuccess),
         gauge(
             "broker_task_problem",
-            "1 if the background task is failing or stuck, else 0",
+            "1 if the background task is failing, stuck or overdue, else 0",
             problem));
   }
 
