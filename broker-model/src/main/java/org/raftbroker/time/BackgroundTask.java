@@ -52,6 +52,7 @@ public final class BackgroundTask {
   private @Nullable Duration deadline;
   private long finishedNanos;
   private long succeededNanos;
+  private Duration inheritedAge = Duration.ZERO;
   private @Nullable Throwable failure;
   private @Nullable Throwable failureSinceOutcome;
   private long failingSinceNanos;
@@ -91,7 +92,16 @@ public final class BackgroundTask {
   /** Records that the task has achieved its purpose, or that it has nothing to do on this node. */
   public synchronized void onOutcome() {
     succeededNanos = tasks.nanoTime();
+    inheritedAge = Duration.ZERO;
     failureSinceOutcome = null;
+  }
+
+  /**
+   * Records the age of the last outcome, which another node or process achieved. The task still
+   * gets a full deadline of its own, unless a step fails.
+   */
+  public synchronized void onEarlierOutcome(Duration age) {
+    inheritedAge = age.minus(since(succeededNanos));
   }
 
   /** Runs a step on the calling thread, and returns whether it succeeded. Never throws. */
@@ -183,7 +193,7 @@ public final class BackgroundTask {
 
   /** Returns the time since the last success, or since the task was registered. */
   public synchronized Duration sinceSuccess() {
-    return since(succeededNanos);
+    return since(succeededNanos).plus(inheritedAge);
   }
 
   /** Returns a description of the task's problem, or null if the task is healthy. */
@@ -196,7 +206,9 @@ public final class BackgroundTask {
       return "background task %s has been failing for %s s: %s"
           .formatted(label, since(failingSinceNanos).toSeconds(), describe(failure));
     }
-    if (deadline != null && hasPassed(deadline, succeededNanos)) {
+    if (deadline != null
+        && (hasPassed(deadline, succeededNanos)
+            || (failureSinceOutcome != null && sinceSuccess().compareTo(deadline) >= 0))) {
       return "background task %s is overdue: it has not succeeded for %s s%s"
           .formatted(
               label,

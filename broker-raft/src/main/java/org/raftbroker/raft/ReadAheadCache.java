@@ -24,8 +24,9 @@ import org.raftbroker.time.Scheduler;
  * sequentially. It shrinks with the number of subjects that are being read, so that a chunk is
  * rarely dropped before it is used.
  *
- * <p>Messages never change, so nothing is invalidated. The caller must not ask for removed IDs.
- * Shared by the shards of a node; thread-safe and non-blocking.
+ * <p>Messages never change, but the archive can lose them. So that a later reader notices a loss, a
+ * chunk serves no reader once it has been read to its end, or is old. The caller must not ask for
+ * removed IDs. Shared by the shards of a node; thread-safe and non-blocking.
  */
 public final class ReadAheadCache {
   /** The first window is this many times the request, but at most {@link #MAX_FIRST_BYTES}. */
@@ -41,8 +42,8 @@ public final class ReadAheadCache {
   private static final int CHUNK_BYTES = 320;
   private static final int MESSAGE_BYTES = 64;
 
-  /** Chunks that are unused for this long are dropped. */
-  private static final Duration IDLE_TIME = Duration.ofSeconds(30);
+  /** Chunks are dropped at this age, or up to half of it later. */
+  private static final Duration MAX_AGE = Duration.ofSeconds(30);
 
   private final long maxBytes;
   private final Scheduler timer;
@@ -62,13 +63,14 @@ public final class ReadAheadCache {
   private static final class Chunk {
     final Start start;
     final int windowBytes;
+    final long startNanos;
     final CompletableFuture<MessageRange> read = new CompletableFuture<>();
     // Until the read completes, the last ID that it may cover.
     long lastId = Long.MAX_VALUE;
     long heapBytes;
-    long usedNanos;
 
-    Chunk(Start start, int windowBytes) {
+    Chunk(Start start, int windowBytes, long startNanos) {
+      this.startNanos = startNanos;
       this.start = start;
       this.windowBytes = windowBytes;
     }
@@ -101,13 +103,12 @@ public final class ReadAheadCache {
       var floor = byStart.floorEntry(new Start(subject, fromId));
       Chunk before =
           floor != null && floor.getKey().subject.equals(subject) ? floor.getValue() : null;
-      isNew = before == null || before.lastId < fromId;
+      isNew = before == null || before.lastId < fromId || finished.contains(before);
       chunk =
           isNew
               ? add(new Start(subject, fromId), wantedBytes, before)
               : Objects.requireNonNull(before);
-      chunk.usedNanos = timer.nanoTime();
-      finished.remove(chunk);
+
       unfinished.remove(chunk);
       unfinished.add(chunk);
       trim();
@@ -142,7 +143,7 @@ public final class ReadAheadCache {
 
   private Chunk add(Start start, int wantedBytes, @Nullable Chunk before) {
     long window = Math.min(MAX_FIRST_BYTES, (long) FIRST_FACTOR * wantedBytes);
-    if (before != null && before.lastId == start.id - 1) {
+    if (before != null && before.lastId >= start.id - 1) {
       window = Math.max(window, (long) GROWTH_FACTOR * before.windowBytes);
       remove(before);
     }
@@ -150,7 +151,8 @@ public final class ReadAheadCache {
     Chunk chunk =
         new Chunk(
             start,
-            (int) Math.max(wantedBytes, Math.min(window, Math.min(share, MAX_WINDOW_BYTES))));
+            (int) Math.max(wantedBytes, Math.min(window, Math.min(share, MAX_WINDOW_BYTES))),
+            timer.nanoTime());
     byStart.put(start, chunk);
     resize(chunk, chunk.windowBytes);
     return chunk;
@@ -206,14 +208,14 @@ public final class ReadAheadCache {
   private void scheduleExpiry() {
     if (!isExpiryScheduled && !byStart.isEmpty()) {
       isExpiryScheduled = true;
-      timer.schedule(IDLE_TIME.dividedBy(2), this::expire);
+      timer.schedule(MAX_AGE.dividedBy(2), this::expire);
     }
   }
 
   private synchronized void expire() {
     long nowNanos = timer.nanoTime();
     byStart.values().stream()
-        .filter(chunk -> nowNanos - chunk.usedNanos >= IDLE_TIME.toNanos())
+        .filter(chunk -> nowNanos - chunk.startNanos >= MAX_AGE.toNanos())
         .toList()
         .forEach(this::remove);
     isExpiryScheduled = false;

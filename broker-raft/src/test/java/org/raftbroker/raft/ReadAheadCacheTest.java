@@ -50,6 +50,26 @@ final class ReadAheadCacheTest {
     assertThat(windows).endsWith(1 << 20);
   }
 
+  /** Regression test: a verification passed on cached messages that the archive had lost. */
+  @Test
+  void secondReplayReadsTheArchiveAgain() {
+    replayInTurn("a", 1, 10);
+    replayInTurn("a", 1, 10);
+
+    assertThat(windows).hasSize(2);
+  }
+
+  /** Regression test: each read renewed a chunk, so it hid a loss indefinitely. */
+  @Test
+  void chunkExpiresEvenIfItIsUsed() {
+    for (int second = 0; second < 60; second++) {
+      read(ORDERS, 1, 10).join();
+      timer.advance(Duration.ofSeconds(1));
+    }
+
+    assertThat(windows).hasSize(2);
+  }
+
   @Test
   void freesUnusedChunks() {
     replayInTurn("a", 10, 3);

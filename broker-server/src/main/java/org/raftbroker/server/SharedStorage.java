@@ -156,12 +156,14 @@ final class SharedStorage implements StorageAdmin.Databases, ApplyListener, Auto
     if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // skip another cluster's catalog
       catalog.raiseLevel(level); // catalog first, so older versions cannot recover shards
     }
+    Optional.ofNullable(metadata).ifPresent(MetadataSnapshots::onMigrated);
     archive.raiseLevel(level);
   }
 
-  /** Returns whether the keyspace is below a feature level, as it can be after a restore. */
+  /** Returns whether a database is below a feature level, as it can be after a restore. */
   boolean isBelow(int level) {
-    return archive.isBelow(level);
+    return archive.isBelow(level)
+        || Optional.ofNullable(metadata).filter(MetadataSnapshots::needsMigration).isPresent();
   }
 
   /** Returns the storage problems that need an operator's attention. Thread-safe. */

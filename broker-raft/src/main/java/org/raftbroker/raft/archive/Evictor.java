@@ -127,9 +127,10 @@ final class Evictor {
     }
     SubjectCursor cursor = subjects == null ? beginPass() : subjects;
     subjects = cursor;
-    LocalBatch batch = nextBatch(cursor);
+    LocalBatch batch = new LocalBatch(reader);
     boolean isEvicted = false;
     try {
+      fill(batch, cursor);
       if (resynchronizer.verify(batch) && resynchronizer.areRepairsDurable()) {
         context.proposals(shard).proposeAll(batch.runs().stream().map(this::eviction).toList());
         localBytes -= batch.bytes();
@@ -190,8 +191,7 @@ final class Evictor {
     return Command.evict(run.subject(), run.fromId(), run.toId(), EvictedRange.of(verified));
   }
 
-  private LocalBatch nextBatch(SubjectCursor cursor) {
-    LocalBatch batch = new LocalBatch(reader);
+  private void fill(LocalBatch batch, SubjectCursor cursor) {
     for (int i = 0; i < SUBJECTS_PER_STEP && !batch.isFull(); i++) {
       long startNanos = context.nanoTime();
       KnownSubject known = cursor.current();
@@ -216,7 +216,6 @@ final class Evictor {
         cursor.advance();
       }
     }
-    return batch;
   }
 
   /**

@@ -12,7 +12,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
@@ -61,6 +60,9 @@ public final class MetadataSnapshots implements ApplyListener {
 
   private static final Duration MAX_PAUSE = Duration.ofMinutes(2);
 
+  /** The average rate at which bases are rewritten to erase deleted data before its deadline. */
+  private static final long ERASURE_BYTES_PER_SECOND = 1_024;
+
   /** The tolerated difference between the leaders' clocks. */
   private static final long SKEW_MILLIS = 1_000;
 
@@ -75,6 +77,8 @@ public final class MetadataSnapshots implements ApplyListener {
   private final Limits limits;
   private final BackgroundTasks tasks;
   private final List<ShardTask> shardTasks;
+
+  private volatile boolean needsMigration;
 
   // Confined to the snapshot task.
   private long scanDueNanos;
@@ -147,6 +151,19 @@ public final class MetadataSnapshots implements ApplyListener {
    */
   public long logMillis(int shard) {
     return shard < shardTasks.size() ? shardTasks.get(shard).currentLogMillis : 0;
+  }
+
+  /**
+   * Returns whether the catalog has lost the tables for deltas, as after its own restore. Full
+   * snapshots are saved meanwhile. Thread-safe.
+   */
+  public boolean needsMigration() {
+    return needsMigration;
+  }
+
+  /** Records that the catalog has been migrated. Thread-safe. */
+  public void onMigrated() {
+    needsMigration = false;
   }
 
   /**
@@ -241,6 +258,7 @@ public final class MetadataSnapshots implements ApplyListener {
     private OptionalLong term = OptionalLong.empty();
     private HashRange range = HashRange.ALL;
     private long baseMillis;
+    private boolean knowsSavedAge;
 
     // The base of the current snapshot, and when the base that it replaced can be deleted.
     private long savedBaseId;
@@ -265,6 +283,7 @@ public final class MetadataSnapshots implements ApplyListener {
     private void checkResponsibility() {
       if (!isResponsibleFor(shard)) {
         monitor.onOutcome();
+        knowsSavedAge = false;
       }
     }
 
@@ -335,7 +354,9 @@ public final class MetadataSnapshots implements ApplyListener {
 
     private boolean needsErasure(SnapshotWriter current) {
       return current.changes.hasDeletions()
-          && clockMillis.getAsLong() - baseMillis >= deletionMillis() / 2;
+          && clockMillis.getAsLong() - baseMillis
+              >= Math.min(
+                  deletionMillis() / 2, current.baseBytes() * 1_000 / ERASURE_BYTES_PER_SECOND);
     }
 
     boolean needsBase() {
@@ -346,6 +367,17 @@ public final class MetadataSnapshots implements ApplyListener {
 
     void takeBase(long confirmedMillis)
         throws InterruptedException, ExecutionException, TimeoutException {
+      if (!knowsSavedAge) {
+        tables.snapshots().stream()
+            .filter(saved -> saved.range().number() == shard.number())
+            .map(Snapshot::takenAtMillis)
+            .max(Long::compare)
+            .ifPresent(
+                millis ->
+                    monitor.onEarlierOutcome(
+                        Duration.ofMillis(Math.max(0, clockMillis.getAsLong() - millis))));
+        knowsSavedAge = true;
+      }
       term = shard.status().leadingTerm();
       range = range(shard);
       baseMillis = clockMillis.getAsLong();
@@ -363,15 +395,14 @@ public final class MetadataSnapshots implements ApplyListener {
       }
     }
 
-    /** Returns a random ID, or 0 if the feature level allows no deltas. */
+    /** Returns a random ID, or 0 if the feature level or the catalog allows no deltas. */
     private long newBaseId() {
       if (LegacyFormat.FULL_METADATA_SNAPSHOTS.appliesAt(shard.reader().level())) {
         return 0;
       }
-      if (!tables.supportsDeltas()) { // the catalog was restored from an older backup
-        catalog.raiseLevel(FeatureLevel.INCREMENTAL);
-      }
-      return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+      boolean supportsDeltas = tables.supportsDeltas();
+      needsMigration = !supportsDeltas;
+      return supportsDeltas ? ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE) : 0;
     }
 
     /** Looks after all shards, because they wait for a scan, which can take minutes. */

@@ -131,6 +131,10 @@ final class SnapshotWriter {
     return reader.consistently(ShardReader::journalEnd).logIndex() - 1;
   }
 
+  long baseBytes() {
+    return baseBytes;
+  }
+
   /** Returns whether a new base would cost no more than the deltas have, or is unavoidable. */
   boolean isExhausted() {
     return !changes.isComplete() || deltaBytes > Math.max(baseBytes, MIN_DELTA_BYTES);

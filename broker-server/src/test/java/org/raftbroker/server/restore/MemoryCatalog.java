@@ -33,6 +33,7 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
   boolean isDown;
   boolean failsToDiscard;
   boolean failsToSave;
+  boolean supportsDeltas = true;
 
   /** The size of all pages and deltas that were ever written. */
   long writtenBytes;
@@ -206,7 +207,7 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
 
   @Override
   public boolean supportsDeltas() {
-    return true;
+    return supportsDeltas;
   }
 
   @Override

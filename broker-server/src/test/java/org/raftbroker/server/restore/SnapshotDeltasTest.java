@@ -23,6 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Cursor;
@@ -37,6 +38,7 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
 import org.raftbroker.proto.log.LogMetadataPage.SubjectRow;
+import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.RecoveryTables.Snapshot;
 import org.raftbroker.storage.ShardReader;
@@ -171,22 +173,51 @@ final class SnapshotDeltasTest {
     assertThat(saved()).isEqualTo(scanned());
   }
 
-  @Test
-  void dropsADeletedDeadLetterFromTheBaseWithinTheDeletionDeadline() throws Exception {
+  /** Regression test: even a tiny base kept a dropped body for half of the deletion deadline. */
+  @ParameterizedTest
+  @CsvSource({"10, 0", "200000, 200"})
+  void erasesADroppedDeadLetterAfterATimeThatFollowsTheSizeOfTheBase(int bodyBytes, int seconds)
+      throws Exception {
     run(60);
     replaceGroup(++identity);
     shard.publish(Stream.of(SUBJECTS.get(0).name()));
-    advance(deadLetter(SUBJECTS.get(0), Cursor.Open.untried(1), 10));
+    advance(deadLetter(SUBJECTS.get(0), Cursor.Open.untried(1), bodyBytes));
+    shard.elect();
     run(60);
     long baseId = snapshot().baseId();
-    now = now.plus(Duration.ofHours(13));
-    run(30);
-    assertThat(snapshot().baseId()).as("without deletions").isEqualTo(baseId);
 
     advance(Step.of(Step.Kind.DROP, SUBJECTS.get(0), 1));
-    run(30);
+    run(seconds / 2);
+    assertThat(snapshot().baseId()).isEqualTo(baseId);
+    run(seconds / 2 + 20);
 
     assertThat(snapshot().baseId()).isNotEqualTo(baseId);
+  }
+
+  /** Regression test: snapshots stopped if the user was not allowed to repeat the migration. */
+  @Test
+  void savesFullSnapshotsWhileTheCatalogLacksTheMigration() throws Exception {
+    catalog.supportsDeltas = false;
+
+    run(60);
+
+    assertThat(snapshot().baseId()).isZero();
+    assertThat(node.snapshots.needsMigration()).isTrue();
+  }
+
+  /** Regression test: each restart or election made an old snapshot look new. */
+  @Test
+  void newLeaderReportsAnOldSnapshotAtItsFirstFailure() throws Exception {
+    run(60);
+    catalog.failsToSave = true;
+    shard.role = ReplicaStatus.Role.FOLLOWER;
+    run(600);
+
+    shard.role = ReplicaStatus.Role.LEADER;
+    run(30);
+
+    assertThat(node.tasks.problems())
+        .anyMatch(problem -> problem.matches(".*shard 0 is overdue.* for 6.. s.*"));
   }
 
   /** Regression test: the successful steps between the failed saves hid the failures. */

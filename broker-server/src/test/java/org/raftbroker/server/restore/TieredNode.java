@@ -60,7 +60,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
   final HistoryCheck history;
   final BackgroundTasks tasks;
   private final InstantSource clock;
-  private final MetadataSnapshots snapshots;
+  final MetadataSnapshots snapshots;
   private final List<ShardTier> tiers;
   private volatile boolean isSnapshotting;
 

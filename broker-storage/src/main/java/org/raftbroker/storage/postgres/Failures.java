@@ -54,11 +54,15 @@ record Failures(PostgresConfig config) {
                   + " set postgres.url: %s",
               user, output);
       case "42501" ->
-          String.format(
-              "denied user \"%1$s\" a privilege that the catalog requires; allow the user"
-                  + " to create the schema (GRANT CREATE ON DATABASE ... TO %1$s), or create it"
-                  + " (CREATE SCHEMA %2$s AUTHORIZATION %1$s): %3$s",
-              user, config.schema(), output);
+          output.contains("must be owner") || output.contains("for table")
+              ? String.format(
+                  "denied user \"%s\" access to a table in schema %s; a migration needs membership in the role that owns the tables, and other requests need the grants from \"brokerctl storage schema postgres\": %s",
+                  user, config.schema(), output)
+              : String.format(
+                  "denied user \"%1$s\" a privilege that the catalog requires; allow the user"
+                      + " to create the schema (GRANT CREATE ON DATABASE ... TO %1$s), or create it"
+                      + " (CREATE SCHEMA %2$s AUTHORIZATION %1$s): %3$s",
+                  user, config.schema(), output);
       case "53300" ->
           String.format(
               "has no free connections; raise max_connections (each node uses up to %s): %s",

@@ -14,3 +14,16 @@ CREATE TABLE snapshot_deltas (
   PRIMARY KEY (shard, modulus, base_id, sequence)
 );
 COMMENT ON TABLE snapshot_deltas IS 'The changes since the pages of a snapshot were read, numbered from 0. They include the bodies of dead letters.';
+
+-- Restricted users and recovery drills keep working, because they get the privileges that they have on the pages.
+DO $$
+DECLARE
+  granted record;
+BEGIN
+  FOR granted IN
+    SELECT grantee, privilege_type FROM pg_class, aclexplode(relacl) WHERE oid = 'snapshot_pages'::regclass
+  LOOP
+    EXECUTE format('GRANT %s ON snapshot_deltas TO %s', granted.privilege_type,
+      CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
+  END LOOP;
+END $$;

@@ -102,6 +102,34 @@ final class PostgresCatalogTest {
     }
   }
 
+  /** Regression test: after finalization, a drill could not read the new table. */
+  @Test
+  void migrationNeedsTheOwnerAndKeepsThePrivilegesOfOtherUsers() throws SQLException {
+    catalog.raiseLevel(FeatureLevel.STREAMS);
+    TestPostgres.sql("CREATE ROLE \"Other\" LOGIN PASSWORD 'secret'");
+    TestPostgres.sql("GRANT USAGE, CREATE ON SCHEMA %s TO \"Other\"".formatted(config.schema()));
+    TestPostgres.sql(
+        "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO \"Other\""
+            .formatted(config.schema()));
+    var restricted =
+        new PostgresConfig(
+            config.url(),
+            "Other",
+            Password.of("secret"),
+            config.schema(),
+            config.connectTimeout(),
+            config.queryTimeout());
+
+    try (PostgresCatalog other = new PostgresCatalog(restricted, "ours", 3)) {
+      assertThatThrownBy(() -> other.raiseLevel(FeatureLevel.INCREMENTAL))
+          .hasMessageContaining("membership in the role that owns the tables");
+      catalog.raiseLevel(FeatureLevel.INCREMENTAL);
+
+      other.recoveryTables().putDelta(HashRange.ALL, 1, 0, new byte[1]);
+      assertThat(other.recoveryTables().deltas(withDeltas(1, 1, 1), 0)).hasSize(1);
+    }
+  }
+
   @Test
   void schemaScriptPreparesCatalogForUnprivilegedUser() throws SQLException {
     TestPostgres.sql("CREATE ROLE restricted LOGIN PASSWORD 'secret'");

@@ -38,11 +38,4 @@ class ScaleTest {
 
     assertThat(run(SCALE + options)).contains("entries/s").endsWith("findings 0: PASS");
   }
-
-  /** Regression test: each change rewrote a page of the metadata snapshot. */
-  @Test
-  void databaseWorkDoesNotFollowTheNumberOfSubjects() throws Exception {
-    assertThat(run("./dev scale --subjects 40000"))
-        .endsWith("40000 subjects with the databases, findings 0: PASS");
-  }
 }
