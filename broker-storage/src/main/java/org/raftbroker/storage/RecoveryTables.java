@@ -1,6 +1,6 @@
 package org.raftbroker.storage;
 
-import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -28,10 +28,10 @@ public interface RecoveryTables {
       List<String> pages,
       long baseId,
       int deltas,
-      ByteString header) {
+      ByteBuffer header) {
     /** Creates a snapshot without deltas, which earlier releases can read too. */
     public Snapshot(HashRange range, long takenAtMillis, List<String> pages) {
-      this(range, takenAtMillis, pages, 0, 0, ByteString.EMPTY);
+      this(range, takenAtMillis, pages, 0, 0, ByteBuffer.allocate(0));
     }
   }
 

@@ -264,7 +264,10 @@ public final class ShardMaintenance implements AutoCloseable {
   private boolean remove(Parts parts)
       throws InterruptedException, ExecutionException, TimeoutException {
     boolean isBehind =
-        parts.replica.expiry().removeSome(parts.shard, shared.clockMillis().getAsLong());
+        parts
+            .replica
+            .expiry()
+            .removeSome(parts.shard, shared.clockMillis().getAsLong(), shared.timer()::nanoTime);
     parts.logRoll.rollIfDue(parts.replica.erasedIndex(), parts.replica.appliedIndex());
     return isBehind;
   }

@@ -4,6 +4,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Changes;
@@ -68,14 +69,14 @@ public final class ExpiryTask {
    * Removes a batch of expired or deleted rows, and continues the groups' scans for pending work.
    * Returns whether more work probably remains.
    */
-  public boolean removeSome(ReplicatedShard shard, long nowMillis)
+  public boolean removeSome(ReplicatedShard shard, long nowMillis, LongSupplier nanoClock)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.status().leads() || !hasRemovable(shard, nowMillis)) {
       return false;
     }
     publishedRows.set(0);
     removedRows.set(0);
-    long startNanos = System.nanoTime();
+    long startNanos = nanoClock.getAsLong();
     shard.writer().propose(Command.expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
     boolean isRemoving = removedRows.get() >= MIN_ROWS;
@@ -83,7 +84,7 @@ public final class ExpiryTask {
     if (isScanning && !isRemoving && nowMillis < busyUntilMillis) {
       // Unlike removal, a scan does not have to keep up with anything, so it yields to clients.
       TimeUnit.NANOSECONDS.sleep(
-          Math.min(MAX_SCAN_PAUSE_NANOS, SCAN_PAUSE_FACTOR * (System.nanoTime() - startNanos)));
+          Math.min(MAX_SCAN_PAUSE_NANOS, SCAN_PAUSE_FACTOR * (nanoClock.getAsLong() - startNanos)));
     }
     return isRemoving || isScanning;
   }

@@ -52,8 +52,8 @@ final class SnapshotReader {
 
   /** Returns a snapshot's header, or the default instance if the snapshot is empty. */
   static LogMetadataPage header(RecoveryTables tables, Snapshot snapshot) throws IOException {
-    if (!snapshot.header().isEmpty()) {
-      return LogMetadataPage.parseFrom(snapshot.header());
+    if (snapshot.header().hasRemaining()) {
+      return LogMetadataPage.parseFrom(snapshot.header().duplicate());
     }
     return snapshot.pages().isEmpty()
         ? LogMetadataPage.getDefaultInstance()

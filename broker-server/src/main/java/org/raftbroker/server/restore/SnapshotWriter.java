@@ -1,7 +1,7 @@
 package org.raftbroker.server.restore;
 
 import com.google.common.hash.Hashing;
-import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -157,7 +157,8 @@ final class SnapshotWriter {
     // Subjects come first, so that no message counts as removed without its settlement.
     writeSubjects();
     List<Group> groups = reader.groups("", Group.MAX_COUNT);
-    ByteString header = MetadataPages.header(reader, groups, logMillis).toByteString();
+    ByteBuffer header =
+        MetadataPages.header(reader, groups, logMillis).toByteString().asReadOnlyByteBuffer();
     Stream<Row> rows = changes.takeRows();
     boolean matchesHeader = MetadataPages.areCurrent(reader, groups);
     writeRows(rows);

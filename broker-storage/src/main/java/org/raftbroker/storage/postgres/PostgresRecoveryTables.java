@@ -1,6 +1,6 @@
 package org.raftbroker.storage.postgres;
 
-import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -222,7 +222,8 @@ final class PostgresRecoveryTables implements RecoveryTables {
                 next.deltas())
             .contains(next.deltas() - savedDeltas),
         range);
-    byte[] header = next.header().toByteArray();
+    byte[] header = new byte[next.header().remaining()];
+    next.header().duplicate().get(header);
     Sql.update(
         connection,
         EXTEND,
@@ -380,7 +381,7 @@ final class PostgresRecoveryTables implements RecoveryTables {
                 List.of((String[]) row.getArray(4).getArray()),
                 row.getLong(5),
                 row.getInt(6),
-                ByteString.copyFrom(row.getBytes(7))),
+                ByteBuffer.wrap(row.getBytes(7))),
         values);
   }
 

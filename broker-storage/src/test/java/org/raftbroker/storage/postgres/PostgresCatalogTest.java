@@ -3,7 +3,7 @@ package org.raftbroker.storage.postgres;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -395,7 +395,7 @@ final class PostgresCatalogTest {
         List.of(),
         baseId,
         deltas,
-        ByteString.copyFromUtf8("header " + millis));
+        ByteBuffer.allocate(8).putLong(0, millis));
   }
 
   @Test
