@@ -38,7 +38,6 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
 import org.raftbroker.proto.log.LogMetadataPage.SubjectRow;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.RecoveryTables.Snapshot;
 import org.raftbroker.storage.ShardReader;
@@ -49,6 +48,7 @@ final class SnapshotDeltasTest {
 
   private volatile Instant now = Instant.parse("2030-01-01T00:00:00Z");
   private final MemoryCatalog catalog = new MemoryCatalog(ARCHIVE_ID);
+  private final MemoryArchive archive = new MemoryArchive(ARCHIVE_ID, () -> now.toEpochMilli());
   private final Path directory;
   private final TieredNode node;
   private final TestShard shard;
@@ -76,7 +76,7 @@ final class SnapshotDeltasTest {
 
   SnapshotDeltasTest(@TempDir Path directory) {
     this.directory = directory;
-    var archive = new MemoryArchive(ARCHIVE_ID, () -> now.toEpochMilli());
+
     node = new TieredNode(directory, new DatabaseTier(catalog, archive), Duration.ZERO, () -> now);
     node.setMap(TieredNode.FIRST_MAP.withId("first").withArchiveId(ARCHIVE_ID));
     shard = node.shards.get(0);
@@ -210,14 +210,22 @@ final class SnapshotDeltasTest {
   void newLeaderReportsAnOldSnapshotAtItsFirstFailure() throws Exception {
     run(60);
     catalog.failsToSave = true;
-    shard.role = ReplicaStatus.Role.FOLLOWER;
-    run(600);
+    now = now.plusSeconds(600);
 
-    shard.role = ReplicaStatus.Role.LEADER;
-    run(30);
+    try (var restarted =
+        new TieredNode(
+            node.copyDiskTo(Files.createTempDirectory(directory, null)),
+            new DatabaseTier(catalog, archive),
+            Duration.ZERO,
+            () -> now)) {
+      for (int i = 0; i < 10; i++) {
+        now = now.plusSeconds(5);
+        restarted.step(-1);
+      }
 
-    assertThat(node.tasks.problems())
-        .anyMatch(problem -> problem.matches(".*shard 0 is overdue.* for 6.. s.*"));
+      assertThat(restarted.tasks.problems())
+          .anyMatch(problem -> problem.matches(".*shard 0 is overdue.* for 6.. s.*"));
+    }
   }
 
   /** Regression test: the successful steps between the failed saves hid the failures. */

@@ -339,6 +339,7 @@ final class Checker {
   }
 
   private void checkGrant(Node leader, String group, DispatchedMessage granted) {
+    long token = granted.getLease().getToken();
     Job job = new Job(group, granted.getLease());
     int attempt = granted.getLease().getAttempt();
     StoredMessage stored = resent.getOrDefault(job, of(job.subject).get(job.id));
@@ -356,8 +357,13 @@ final class Checker {
         "a message has too many attempts",
         job,
         attempt);
+    // A durable lease is sent after its commit, and the clock may have been set back by then.
+    long grantMillis =
+        requireNonNull(grants.get(token)).isDurable
+            ? Math.max(leader.millis(), latestMillis)
+            : leader.millis();
     Violation.unless(
-        MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= leader.millis(),
+        MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= grantMillis,
         "a delayed message is early",
         job);
     Violation.unless(

@@ -156,6 +156,11 @@ final class Faults {
     Duration skew = world.between(-20_000, 20_000);
     world.trace(node.id, "clock is off by", skew);
     node.setClock(skew);
-    world.after(randomDuration(), () -> node.setClock(Duration.ZERO));
+    world.after(
+        randomDuration(),
+        () -> {
+          world.trace(node.id, "clock is correct again");
+          node.setClock(Duration.ZERO);
+        });
   }
 }
