@@ -29,8 +29,8 @@
     <module>broker-raft</module>
     <module>broker-engine</module>
     <module>broker-server</module>
-    <module>testing/simulation</module>
     <module>clients/java</module>
+    <module>testing/simulation</module>
     <module>clients/junit</module>
     <module>clients/spring</module>
     <module>broker-cli</module>
@@ -485,6 +485,7 @@
             <doclint>all,-missing</doclint>
             <!-- Uses the class path, because the clients are only automatic modules. -->
             <legacyMode>true</legacyMode>
+            <excludePackageNames>*.internal</excludePackageNames>
           </configuration>
         </plugin>
         <plugin>

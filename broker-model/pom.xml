@@ -80,6 +80,7 @@
                 <include>**/InMemory.class</include>
                 <include>**/ManualScheduler*.class</include>
                 <include>**/MapSection.class</include>
+                <include>**/NewMessages.class</include>
                 <include>**/RandomMessages.class</include>
                 <include>**/SelfSigned.class</include>
               </includes>

@@ -6,7 +6,7 @@ from urllib.parse import quote
 from uuid import UUID
 
 from eventsourcing.persistence import AggregateRecorder, IntegrityError, NotSupportedError, StoredEvent
-from raftbroker import AppendMessage, BlockingClient, BrokerError, Message
+from raftbroker import AppendMessage, BlockingClient, BrokerError, Message, Start
 
 
 class BrokerRecorder(AggregateRecorder):
@@ -22,8 +22,9 @@ class BrokerRecorder(AggregateRecorder):
         subject, *others = {self._subject(event.originator_id) for event in stored_events}
         if others:
             raise NotSupportedError("an append cannot span subjects; save one aggregate at a time")
-        last = self._broker.last(subject)
-        versions = ([_version(last)] if last else []) + [event.originator_version for event in stored_events]
+        head = self._broker.head(subject)
+        versions = [_version(head.message)] if head.message else []
+        versions += [event.originator_version for event in stored_events]
         if any(earlier >= later for earlier, later in pairwise(versions)):
             raise IntegrityError(f"the versions of {subject} must increase, but would be {versions}")
         messages = [
@@ -31,7 +32,7 @@ class BrokerRecorder(AggregateRecorder):
             for event in stored_events
         ]
         try:
-            self._broker.append(subject, messages, expected_last_id=last.id if last else 0)
+            self._broker.append(subject, messages, expected_last_id=head.last_id)
         except BrokerError as error:
             if error.reason == "UNEXPECTED_LAST_ID":
                 raise IntegrityError(str(error)) from error
@@ -50,7 +51,7 @@ class BrokerRecorder(AggregateRecorder):
         if desc and limit == 1 and lte is None:
             messages = [last] if (last := self._broker.last(subject)) else []
         else:
-            messages = list(self._broker.read(subject))
+            messages = list(self._broker.read(subject, Start.id(1)))
         return [
             StoredEvent(originator_id, _version(message), message.headers["topic"], message.body)
             for message in (reversed(messages) if desc else messages)

@@ -36,9 +36,14 @@ def load(broker: BlockingClient, subject: str) -> Account:
     """Starts from the latest snapshot, and applies the events after it."""
     snapshot = broker.last(f"snapshots.{subject}")
     account = Account(**json.loads(snapshot.body)) if snapshot else Account(subject)
-    for event in broker.read(subject, Start.id(account.last_id + 1)):
-        account.balance += json.loads(event.body)["amount"]
-        account.version, account.last_id = int(event.headers["version"]), event.id
+    try:
+        for event in broker.read(subject, Start.id(account.last_id + 1)):
+            account.balance += json.loads(event.body)["amount"]
+            account.version, account.last_id = int(event.headers["version"]), event.id
+    except BrokerError as error:
+        if error.reason != "MESSAGE_REMOVED" or broker.last(f"snapshots.{subject}") == snapshot:
+            raise
+        return load(broker, subject)  # a newer snapshot covers the purged events
     return account
 
 

@@ -40,6 +40,13 @@ breaking:
   # Programs that use code generated from the previous release must compile with newly generated code.
   use:
     - FILE
+  except:
+    # 1.4 had none of these options. Remove the exceptions once the previous release has them.
+    - FILE_SAME_CSHARP_NAMESPACE
+    - FILE_SAME_OBJC_CLASS_PREFIX
+    - FILE_SAME_PHP_METADATA_NAMESPACE
+    - FILE_SAME_PHP_NAMESPACE
+    - FILE_SAME_RUBY_PACKAGE
   ignore:
     # Internal formats need only wire compatibility. proto/validate checks these files with buf's WIRE rules.
     - src/main/proto/backup.proto

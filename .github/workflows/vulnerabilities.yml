@@ -33,3 +33,21 @@ jobs:
         run: >-
           micromamba run -n scan osv-scanner scan source -L target/bom.json
           -L clients/go/go.mod -L clients/python/requirements.txt -L clients/node/package-lock.json
+
+  images:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        dockerfile: [docker/Dockerfile, docker/serf.Dockerfile]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: scan
+          create-args: osv-scanner=2.2.2
+      - name: Build the image
+        run: docker build --pull --file ${{ matrix.dockerfile }} --tag scanned:latest .
+      - name: Look up its packages and programs in the OSV database
+        run: micromamba run -n scan osv-scanner scan image scanned:latest

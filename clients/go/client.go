@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"math"
-	"strings"
 	"sync"
 	"time"
 
@@ -121,12 +120,7 @@ func (c *Client) Append(ctx context.Context, subject string, messages []AppendMe
 		request.Append.Messages = append(request.Append.Messages, &contract.AppendMessage{Body: message.Body, Headers: headers})
 	}
 	request.Headers = nil
-	id, err := c.publisher.call(ctx, request)
-	// Nodes before 1.4 see a request without a subject.
-	if failure, ok := errors.AsType[*Error](err); ok && subject != "" && strings.HasPrefix(failure.Message, "subject is empty") {
-		return 0, errorOf(outdated("Append"), failure.Node)
-	}
-	return id, err
+	return c.publisher.call(ctx, request)
 }
 
 func (c *Client) request(ctx context.Context, subject string, body []byte, options []PublishOption) *contract.PublishRequest {
@@ -158,16 +152,45 @@ func (c *Client) Fetch(ctx context.Context, subject string, id int64) (Message, 
 // Last returns the subject's last message. It returns false if the subject has no message, or if the last message has
 // expired or was removed. Like [Client.Fetch], it sees every completed publish.
 func (c *Client) Last(ctx context.Context, subject string) (Message, bool, error) {
-	message, err := c.fetch(ctx, &contract.FetchRequest{Subject: subject, Last: true})
+	message, absence, err := c.fetchLast(ctx, subject)
+	return message, absence == nil && err == nil, err
+}
+
+// Head is the end of a subject.
+type Head struct {
+	// LastID is the ID of the last message, even if that is gone; 0 if there was none. Of several writers that pass it to
+	// [WithExpectedLastID], exactly one succeeds.
+	LastID int64
+	// Message is nil if there is no last message, or if it has expired or was removed.
+	Message *Message
+}
+
+// Head returns the last message like [Client.Last], and also its ID if it is gone. It needs 1.5 nodes.
+func (c *Client) Head(ctx context.Context, subject string) (Head, error) {
+	message, absence, err := c.fetchLast(ctx, subject)
+	if err != nil {
+		return Head{}, err
+	}
+	if absence == nil {
+		return Head{message.ID, &message}, nil
+	}
+	if id, ok := LastIDOf(absence); ok {
+		return Head{LastID: id}, nil
+	}
+	return Head{}, errorOf(outdated("Head", "1.5"), absence.Node)
+}
+
+func (c *Client) fetchLast(ctx context.Context, subject string) (message Message, absence *Error, err error) {
+	message, err = c.fetch(ctx, &contract.FetchRequest{Subject: subject, Last: true})
 	if failure, ok := errors.AsType[*Error](err); ok {
 		switch failure.Reason {
 		case "ID_NOT_PUBLISHED", "MESSAGE_EXPIRED", "MESSAGE_REMOVED":
-			return Message{}, false, nil
+			return message, failure, nil
 		case "ID_INVALID":
-			err = errorOf(outdated("Last"), failure.Node)
+			err = errorOf(outdated("Last", "1.4"), failure.Node)
 		}
 	}
-	return message, err == nil, err
+	return message, nil, err
 }
 
 func (c *Client) fetch(ctx context.Context, request *contract.FetchRequest) (Message, error) {

@@ -11,13 +11,15 @@ import (
 	"os"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 )
 
 const (
-	tokenFailed = "the token provider failed"
+	// tokenDomain marks the errors of the token provider, which pass through gRPC.
+	tokenDomain = "token.client.raftbroker.org"
 	// tokenPause is the retry delay after the token provider has failed.
 	tokenPause = 250 * time.Millisecond
 )
@@ -31,7 +33,9 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 		err = errors.New("the token is empty")
 	}
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "%s: %v", tokenFailed, err)
+		// Cannot fail: the code is not OK.
+		failure, _ := status.Newf(codes.Unavailable, "the token provider failed: %v", err).WithDetails(&errdetails.ErrorInfo{Domain: tokenDomain})
+		return nil, failure.Err()
 	}
 	return map[string]string{"authorization": "Bearer " + token}, nil
 }

@@ -32,7 +32,8 @@ type Error struct {
 
 	cause error
 	// inDoubt is whether an earlier attempt may have stored the message.
-	inDoubt bool
+	inDoubt        bool
+	isTokenFailure bool
 }
 
 // errorOf converts a gRPC error, including its google.rpc details.
@@ -48,12 +49,12 @@ func errorOf(err error, node string) *Error {
 	if failure.Code == codes.Unknown && strings.Contains(failure.Message, ": 413 ") {
 		failure.Code = codes.Unavailable
 	}
-	if failure.isTokenFailure() {
-		failure.RetryAfter = tokenPause
-	}
 	for _, detail := range answer.Details() {
 		switch detail := detail.(type) {
 		case *errdetails.ErrorInfo:
+			if failure.isTokenFailure = detail.GetDomain() == tokenDomain; failure.isTokenFailure {
+				failure.RetryAfter = tokenPause
+			}
 			failure.Reason = detail.GetReason()
 			failure.Metadata = detail.GetMetadata()
 		case *errdetails.RetryInfo:
@@ -64,8 +65,8 @@ func errorOf(err error, node string) *Error {
 }
 
 // outdated returns the error for a method that the node is too old for.
-func outdated(method string) error {
-	return status.Errorf(codes.Unimplemented, "%s needs RaftBroker 1.4; upgrade the nodes", method)
+func outdated(method, release string) error {
+	return status.Errorf(codes.Unimplemented, "%s needs RaftBroker %s; upgrade the nodes", method, release)
 }
 
 // ReasonOf returns the [Error.Reason] of an error; empty if it has none.
@@ -109,20 +110,16 @@ func (e *Error) withDoubt() *Error {
 	return &doubtful
 }
 
-func (e *Error) isTokenFailure() bool { return strings.HasPrefix(e.Message, tokenFailed) }
-
-// isTransportFailure returns whether a proxy or the network ended the call.
-func (e *Error) isTransportFailure() bool {
-	return e.isOutage() && e.Reason == "" && e.Code != codes.DeadlineExceeded
-}
-
 // isOutage returns whether the node is unreachable, unavailable or unresponsive, in which case another node may
 // succeed. This includes the CANCELLED status, which calls return when their node is killed.
 func (e *Error) isOutage() bool {
-	return (e.Code == codes.Unavailable && !e.isTokenFailure()) || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
+	return (e.Code == codes.Unavailable && !e.isTokenFailure) || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
 }
+
+// isTemporary returns whether a publish, which has an idempotency key, is worth a retry.
+func (e *Error) isTemporary() bool { return e.MayHaveHappened() || e.isTransient() }
 
 // isTransient returns whether the error is temporary, so that a retry may succeed.
 func (e *Error) isTransient() bool {
-	return e.isOutage() || e.isTokenFailure() || (e.Code == codes.ResourceExhausted && e.RetryAfter > 0)
+	return e.isOutage() || e.isTokenFailure || (e.Code == codes.ResourceExhausted && e.RetryAfter > 0)
 }

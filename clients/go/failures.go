@@ -23,7 +23,8 @@ func (u *unreadFailures) add(message *Pending) {
 		u.tally = &tally{first: message.err}
 	}
 	u.tally.count++
-	if first, ok := u.tally.first.(*Error); ok && message.doubts > 0 {
+	failure, isError := message.err.(*Error)
+	if first, ok := u.tally.first.(*Error); ok && isError && failure.MayHaveHappened() {
 		u.tally.first = first.withDoubt()
 	}
 	message.tally = u.tally

@@ -16,7 +16,7 @@ import (
 
 const (
 	// connectTimeout limits a connection attempt, for example to a host that drops packets.
-	connectTimeout = 2 * time.Second
+	connectTimeout = 20 * time.Second
 	// longestReconnectPause limits gRPC's backoff between connection attempts. By default it grows to two minutes, during
 	// which the client would not use a node that has recovered.
 	longestReconnectPause = 2 * time.Second
@@ -37,7 +37,7 @@ var hostAndPort = regexp.MustCompile(`^(\[\S+]|[^:\s/,]+):\d{1,5}$`)
 // node holds a node's address and the connection to that address.
 type node struct {
 	address    string
-	connection *grpc.ClientConn
+	connection *connection
 	broker     contract.BrokerClient
 	created    time.Time
 	// users is the connection's reference count: one per call, plus one that is held until the node is replaced. Guarded
@@ -70,9 +70,12 @@ func newNode(address string, config Config, more ...grpc.DialOption) (*node, err
 	if config.Token != nil {
 		options = append(options, grpc.WithPerRPCCredentials(bearer(config.Token)))
 	}
-	connection, err := grpc.NewClient(address, append(options, more...)...)
+	first, err := grpc.NewClient(address, append(options, more...)...)
 	if err != nil {
 		return nil, fmt.Errorf("address %q: %w", address, err)
 	}
+	options = append(options, grpc.WithDefaultServiceConfig(anyAddress))
+	dial := func() (*grpc.ClientConn, error) { return grpc.NewClient(address, options...) }
+	connection := &connection{dial: dial, attempts: []*grpc.ClientConn{first}}
 	return &node{address, connection, contract.NewBrokerClient(connection), time.Now(), 1}, nil
 }

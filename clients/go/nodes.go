@@ -12,7 +12,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/connectivity"
 )
 
 const (
@@ -88,12 +87,15 @@ func (n *nodes) release(node *node) {
 		delete(n.open, node)
 		// Close in the background, because Close may block on a dead peer. The error is ignored, because it occurs only
 		// if the connection is already closed.
-		go node.connection.Close()
+		go node.connection.close()
 	}
 }
 
-// prefer routes publishes to a configured address until it fails.
-func (n *nodes) prefer(address string) {
+// preferOtherThan routes publishes to another node that is connected, or else to the given address.
+func (n *nodes) preferOtherThan(address string) {
+	if slices.ContainsFunc(n.config.Addresses, func(other string) bool { return other != address && n.follow(other) }) {
+		return
+	}
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	n.preferred = n.all[slices.IndexFunc(n.all, func(node *node) bool { return node.address == address })]
@@ -109,9 +111,8 @@ func (n *nodes) follow(address string) bool {
 		return false
 	}
 	node := n.all[index]
-	// Start connecting if necessary. The client can switch later, when another response repeats the leader hint.
-	node.connection.Connect()
-	if node.connection.GetState() != connectivity.Ready {
+	// The client can switch later, when another response repeats the leader hint.
+	if !node.connection.isConnected() {
 		return false
 	}
 	n.preferred = node
@@ -120,16 +121,24 @@ func (n *nodes) follow(address string) bool {
 
 // report updates the node's state from an event and passes the event to the observer.
 func (n *nodes) report(node *node, event Event) {
+	n.update(node, event)
+	event.Node = node.address
+	n.observe(event)
+}
+
+func (n *nodes) observe(event Event) {
+	if n.config.Observe != nil {
+		n.config.Observe(event)
+	}
+}
+
+func (n *nodes) update(node *node, event Event) {
 	if event.Err == nil || event.Err.Reason != "" {
 		n.answered.Store(true)
 	}
 	// A new certificate needs a new connection.
 	if event.Err != nil && (event.Err.isOutage() || event.Err.Code == codes.Unauthenticated) {
 		n.leave(node)
-	}
-	if n.config.Observe != nil {
-		event.Node = node.address
-		n.config.Observe(event)
 	}
 }
 
@@ -144,7 +153,7 @@ func (n *nodes) failed(ctx context.Context, node *node, event Event, err error) 
 }
 
 // leave moves the node to the end of the failover order and replaces its connection. The address may be a proxy or
-// resolve to several nodes, so a new connection may reach a healthy node.
+// resolve to several nodes, so a new connection may reach a healthy node. A handshake in progress continues.
 func (n *nodes) leave(failed *node) {
 	if n.moveToEnd(failed) {
 		n.release(failed)
@@ -162,7 +171,7 @@ func (n *nodes) moveToEnd(failed *node) (replaced bool) {
 		n.preferred = nil
 	}
 	next := failed
-	if time.Since(failed.created) >= shortestLife && !n.closed.Load() {
+	if time.Since(failed.created) >= shortestLife && !n.closed.Load() && !failed.connection.isConnecting() {
 		// Cannot fail: the same address and settings were accepted before.
 		if renewed, err := newNode(failed.address, n.config, grpc.WithDefaultServiceConfig(anyAddress)); err == nil {
 			next = renewed
@@ -181,7 +190,7 @@ func (n *nodes) close() error {
 	defer n.mutex.Unlock()
 	var failures []error
 	for node := range n.open {
-		failures = append(failures, node.connection.Close())
+		failures = append(failures, node.connection.close())
 	}
 	return errors.Join(failures...)
 }

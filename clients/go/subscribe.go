@@ -25,6 +25,8 @@ const silence = 25 * time.Second
 // errStopped means that the caller has stopped iterating, or that a read has caught up.
 var errStopped = errors.New("stopped")
 
+var errSilent = status.Error(codes.DeadlineExceeded, "request timed out")
+
 // SubscribeOption configures a subscription.
 type SubscribeOption func(*subscription)
 
@@ -45,6 +47,16 @@ func OnCaughtUp(onCaughtUp func()) SubscribeOption {
 // The default logs a warning with [slog].
 func OnRollback(onRollback func(recoveryPoint time.Time)) SubscribeOption {
 	return func(s *subscription) { s.onRollback = onRollback }
+}
+
+// SkipRemoved lets [Client.Read] skip expired and removed messages, as a subscription does.
+func SkipRemoved() SubscribeOption {
+	return func(s *subscription) { s.skipsRemoved = true }
+}
+
+// OnEnd sets a callback that receives the subject's last ID when [Client.Read] has caught up, even if it was empty.
+func OnEnd(onEnd func(lastID int64)) SubscribeOption {
+	return func(s *subscription) { s.onEnd = onEnd }
 }
 
 // Subscribe returns the messages of a subject in ID order, without gaps or duplicates, until the caller leaves the
@@ -84,6 +96,9 @@ func (c *Client) Subscribe(ctx context.Context, subject string, start Start, opt
 // Read returns the messages of a subject or pattern like [Client.Subscribe], and ends once it has caught up. By then,
 // it has returned every message that was acknowledged before the loop began, and it never ends inside an append. It
 // fails if it makes no progress within the timeout. To read all messages, start with [FromEarliest].
+//
+// A read of one subject fails with MESSAGE_REMOVED if a message after its start has expired or was removed, unless
+// [SkipRemoved] is set.
 func (c *Client) Read(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
 	return c.Subscribe(ctx, subject, start, append(slices.Clip(options), func(s *subscription) { s.endsAtHead = true })...)
 }
@@ -95,8 +110,9 @@ type subscription struct {
 	onProgress func(int64)
 	onRollback func(time.Time)
 	// onCaughtUp is nil after its call, because the stream of each reconnect catches up again.
-	onCaughtUp func()
-	endsAtHead bool
+	onCaughtUp               func()
+	onEnd                    func(int64)
+	endsAtHead, skipsRemoved bool
 	// next is where to resume; it advances with each message delivered.
 	next    Start
 	retries *retries
@@ -120,7 +136,7 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		}
 	}()
 	request := s.next.requestFor(s.subject)
-	request.EndAtHead = s.endsAtHead
+	request.EndAtHead, request.SkipRemoved = s.endsAtHead, s.skipsRemoved
 	stream, err := node.broker.SubscribeBatches(ctx, request)
 	if err != nil {
 		return err
@@ -172,7 +188,7 @@ func (s *subscription) notify(progress *contract.Progress) error {
 		return nil
 	}
 	if s.endsAtHead && !progress.GetCaughtUp() && !progress.GetCatchingUp() {
-		return outdated("Read")
+		return outdated("Read", "1.4")
 	}
 	s.onProgress(progress.GetHeadId())
 	if progress.GetCaughtUp() && s.onCaughtUp != nil {
@@ -180,6 +196,9 @@ func (s *subscription) notify(progress *contract.Progress) error {
 		s.onCaughtUp = nil
 	}
 	if s.endsAtHead && progress.GetCaughtUp() {
+		if s.onEnd != nil {
+			s.onEnd(progress.GetHeadId())
+		}
 		return errStopped
 	}
 	return nil

@@ -24,6 +24,7 @@ import org.raftbroker.client.ClientEvent;
 import org.raftbroker.client.Delivery;
 import org.raftbroker.client.Groups;
 import org.raftbroker.client.Publisher;
+import org.raftbroker.client.ReadOptions;
 import org.raftbroker.client.ReceivedMessage;
 import org.raftbroker.client.Retention;
 import org.raftbroker.client.StartAt;
@@ -132,6 +133,8 @@ final class Driver {
       case "mix" -> mix(subject, Integer.parseInt(words[2]), Integer.parseInt(words[3]));
       case "read" -> read(subject, Long.parseLong(words[2]));
       case "last" -> client.last(subject).join().map(Driver::text).orElse("none");
+      case "head" -> client.head(subject).join().lastId();
+      case "skim" -> skim(subject);
       case "conditional" ->
           conditional(subject, Long.parseLong(words[2]), Long.parseLong(words[3]));
       case "resume" -> resume(subject);
@@ -301,6 +304,15 @@ final class Driver {
         from == 0 ? client.read(subject) : client.read(subject, StartAt.id(from))) {
       return join(",", messages.map(MessageResponse::getId));
     }
+  }
+
+  private String skim(String subject) throws InterruptedException {
+    List<Object> seen = new ArrayList<>();
+    ReadOptions options = ReadOptions.from(StartAt.id(1)).skippingRemoved();
+    try (var messages = client.read(subject, options.withOnEnd(id -> seen.add("end " + id)))) {
+      messages.forEach(message -> seen.add(message.getId()));
+    }
+    return join(",", seen.stream());
   }
 
   private String resume(String pattern) throws InterruptedException {

@@ -108,6 +108,9 @@
                   </oldVersion>
                   <parameter>
                     <onlyModified>true</onlyModified>
+                    <excludes>
+                      <exclude>org.raftbroker.client.internal</exclude>
+                    </excludes>
                     <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
                     <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
                   </parameter>

@@ -248,6 +248,15 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     const message = await client.last(subject);
     return message ? `${message.id} ${message.text()}` : "none";
   },
+  async head(subject) {
+    return (await client.head(subject)).lastId;
+  },
+  async skim(subject) {
+    const ends: string[] = [];
+    const options = { skipRemoved: true, onEnd: (id: number) => ends.push(`end ${id}`) };
+    const kept = await listed(client.read(subject, { id: 1 }, options));
+    return [...kept.map(({ id }) => id), ...ends];
+  },
   async conditional(subject, lastId, millis) {
     const options = { expectedLastId: Number(lastId), deliverAfterMillis: Number(millis) };
     const message = await client.fetch(subject, await client.publish(subject, "", options));

@@ -155,6 +155,12 @@ class Driver:
             case "last":
                 last = await result(self.client.last(subject))
                 return f"{last.id} {last.body.decode()}" if last else "none"
+            case "head":
+                return (await result(self.client.head(subject))).last_id
+            case "skim":
+                ends: list[int] = []
+                kept = await listed(self.client.read(subject, Start.id(1), skip_removed=True, on_end=ends.append))
+                return ",".join([*(str(message.id) for message in kept), *(f"end {end}" for end in ends)])
             case "resume":
                 message = await self.first(subject, Start.earliest())
                 return f"{message.subject} {(await self.first(subject, Start.position(message.position))).subject}"

@@ -102,11 +102,15 @@ envoy:
   # Overrides for files in the envoy directory, by name: --set-file 'envoy.files.limits\.yaml=limits.yaml'
   files: {}
 
+# Set this in an IPv6-only or dual-stack cluster. Envoy then listens on IPv6 too, which fails if the kernel lacks it, and the
+# client Services get an address of each family.
+ipv6: false
+
 # Gossip through a Serf sidecar instead of JGroups. Needs the Secret broker-serf with the encryption key.
 serf:
   enabled: false
   # Any image with serf on its path, such as the image of docker/serf.Dockerfile.
-  image: raftbroker-serf:0.9.4
+  image: raftbroker-serf:0.11.0
   resources:
     requests: {cpu: 10m, memory: 16Mi}
     limits: {memory: 64Mi}

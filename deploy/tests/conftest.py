@@ -12,6 +12,7 @@ ENVOY_VARIANTS = {
     ),
 }
 VARIANTS = ENVOY_VARIANTS | {
+    "chart-ipv6": lambda: chart("{ipv6: true, external: {enabled: true, sourceRanges: ['fd00::/8']}}"),
     "chart-serf": lambda: chart(example("serf setting")),
     "chart-without-envoy": lambda: chart(
         "{envoy: {enabled: false}, oneMachine: true, settings: {shutdown: {timeout: 90s}},"

@@ -57,6 +57,7 @@ FAULTS = [
     ("NodeDown", {'1:broker_member_down member="n0"': 1}),
     ("NodeRestarts", {"0:process_start_time_seconds": Rate(60)}),
     ("UnderReplicated", {'0:broker_condition type="UNDER_REPLICATED"': 1}),
+    ("DiskSlow", {'0:broker_condition type="SLOW_DISK"': 1}),
     ("TargetsMissing", {"0:up": None}),
     ("ClockWrong", {"0:broker_clock_skew_seconds": -30}),
     ("ClocksJumped ClockWrong", {"broker_clock_skew_seconds": 3600}),

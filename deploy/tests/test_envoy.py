@@ -45,6 +45,15 @@ def upstream_addresses(bootstrap):
     return [e["endpoint"]["address"]["socket_address"] for group in groups for e in group["lb_endpoints"]]
 
 
+@pytest.mark.parametrize("ipv6", [False, True])
+def test_listeners_use_ipv6_only_on_request(ipv6):
+    files = chart(f"ipv6: {ipv6}").one("ConfigMap", "broker-envoy")["data"]
+    [metrics] = yaml.safe_load(files["sidecar.yaml"])["static_resources"]["listeners"]
+    for listener in (resource(files["clients.yaml"], "Listener"), metrics):
+        address = listener["address"]["socket_address"]
+        assert (address["address"], "ipv4_compat" in address) == ("::" if ipv6 else "0.0.0.0", ipv6)
+
+
 def test_addresses_match_pods(with_envoy):
     listener = resource(with_envoy.files["clients.yaml"], "Listener")
     assert listener["address"]["socket_address"]["port_value"] == with_envoy.ports["grpc-tls"]
@@ -109,14 +118,6 @@ def test_chart_rejects_a_listener_without_the_publish_rate():
     chart(yaml.safe_dump({"envoy": outdated | {"publishRate": {"messagesPerSecond": 0, "bytesPerSecond": 0}}}))
     with pytest.raises(AssertionError, match="lacks the publish-rate filter"):
         chart(yaml.safe_dump({"envoy": outdated}))
-
-
-def test_known_json_fields_match_api(with_envoy):
-    api = (ROOT / "proto/src/main/proto/broker.proto").read_text()
-    known = [set(names.split()) for names in re.findall(r'object\("(.*?)"', with_envoy.files["clients.yaml"])]
-    for request in ("PublishRequest", "Append", "AppendMessage", "PublishBatchRequest", "PublishStreamRequest"):
-        message = re.search(rf"^message {request} {{(.*?)^}}", api, re.MULTILINE | re.DOTALL)[1]
-        assert {re.sub(r"_(.)", lambda m: m[1].upper(), name) for name in re.findall(r"(\w+) = \d+;", message)} in known
 
 
 def test_container_matches_configuration(with_envoy):

@@ -9,6 +9,7 @@ exclude_docs: |
   /mkdocs/
   /site
 hooks: [hooks.py]
+extra_css: [site.css]
 
 strict: true
 validation:
@@ -88,6 +89,7 @@ nav:
           - Consumers: operations/runbooks/consumers.md
   - Reference:
       - reference/api.md
+      - reference/admin-api.md
       - Client libraries:
           - Overview: repository/clients/README.md
           - Java: repository/clients/java/README.md
@@ -104,6 +106,7 @@ nav:
   - Design:
       - repository/ARCHITECTURE.md
       - design/internals.md
+      - design/publisher.md
       - design/ratis.md
       - design/performance.md
       - design/comparison.md

@@ -8,7 +8,7 @@ servers=("${@:2}")
 # Calls a method, and sets $response. After a failure, continues with the next node.
 call() {
   for _ in {1..30}; do
-    response=$(grpcurl -plaintext -connect-timeout 1 -max-time 10 -d "$2" "${servers[0]}" "broker.Broker/$1") && return
+    response=$(grpcurl -plaintext -max-msg-sz 16777216 -connect-timeout 1 -max-time 10 -d "$2" "${servers[0]}" "broker.Broker/$1") && return
     servers=("${servers[@]:1}" "${servers[0]}")
     sleep 0.5
   done

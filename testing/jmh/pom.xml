@@ -25,6 +25,7 @@
         <version>3.9.0</version>
         <executions>
           <execution>
+            <?m2e ignore?>
             <goals>
               <goal>copy-dependencies</goal>
             </goals>

@@ -151,7 +151,7 @@ func (x Member_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Member_State.Descriptor instead.
 func (Member_State) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9, 0}
 }
 
 type Replica_Role int32
@@ -213,7 +213,7 @@ func (x Replica_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Replica_Role.Descriptor instead.
 func (Replica_Role) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10, 0}
 }
 
 type CatchUp_Kind int32
@@ -264,7 +264,7 @@ func (x CatchUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CatchUp_Kind.Descriptor instead.
 func (CatchUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11, 0}
 }
 
 type ClusterMember_State int32
@@ -318,7 +318,7 @@ func (x ClusterMember_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClusterMember_State.Descriptor instead.
 func (ClusterMember_State) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17, 0}
 }
 
 type DescribeNodeRequest struct {
@@ -678,6 +678,186 @@ func (x *Activity) GetFetches() *Durations {
 	return nil
 }
 
+type DescribeTrafficRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeTrafficRequest) Reset() {
+	*x = DescribeTrafficRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeTrafficRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeTrafficRequest) ProtoMessage() {}
+
+func (x *DescribeTrafficRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeTrafficRequest.ProtoReflect.Descriptor instead.
+func (*DescribeTrafficRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{4}
+}
+
+// Publish rates over the last minute. Each list has at most 100 entries, the busiest first, where a message counts as its
+// body plus 128 bytes. The rates of subjects are estimates from a sample, and names with less than 1% of a node's traffic
+// may be missing. Publishes count even if their shard then rejects them. Broadcasts do not count.
+type TrafficDescription struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All publishes; it has no name.
+	Total    *TrafficRate   `protobuf:"bytes,1,opt,name=total,proto3" json:"total,omitempty"`
+	Subjects []*TrafficRate `protobuf:"bytes,2,rep,name=subjects,proto3" json:"subjects,omitempty"`
+	// A client is the API key, certificate or JWT claim that holds the permissions, or an IP address in an unsecured cluster.
+	Clients []*TrafficRate `protobuf:"bytes,3,rep,name=clients,proto3" json:"clients,omitempty"`
+	// The messages that a rate limit or a tenant's rate quota has delayed or rejected, by client. It has no byte rates.
+	ThrottledClients []*TrafficRate `protobuf:"bytes,4,rep,name=throttled_clients,json=throttledClients,proto3" json:"throttled_clients,omitempty"`
+	// The node that responded.
+	NodeId        string `protobuf:"bytes,5,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrafficDescription) Reset() {
+	*x = TrafficDescription{}
+	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrafficDescription) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrafficDescription) ProtoMessage() {}
+
+func (x *TrafficDescription) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrafficDescription.ProtoReflect.Descriptor instead.
+func (*TrafficDescription) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TrafficDescription) GetTotal() *TrafficRate {
+	if x != nil {
+		return x.Total
+	}
+	return nil
+}
+
+func (x *TrafficDescription) GetSubjects() []*TrafficRate {
+	if x != nil {
+		return x.Subjects
+	}
+	return nil
+}
+
+func (x *TrafficDescription) GetClients() []*TrafficRate {
+	if x != nil {
+		return x.Clients
+	}
+	return nil
+}
+
+func (x *TrafficDescription) GetThrottledClients() []*TrafficRate {
+	if x != nil {
+		return x.ThrottledClients
+	}
+	return nil
+}
+
+func (x *TrafficDescription) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+type TrafficRate struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Name              string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	MessagesPerSecond float64                `protobuf:"fixed64,2,opt,name=messages_per_second,json=messagesPerSecond,proto3" json:"messages_per_second,omitempty"`
+	// The rate of message bodies.
+	BytesPerSecond float64 `protobuf:"fixed64,3,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TrafficRate) Reset() {
+	*x = TrafficRate{}
+	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrafficRate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrafficRate) ProtoMessage() {}
+
+func (x *TrafficRate) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrafficRate.ProtoReflect.Descriptor instead.
+func (*TrafficRate) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TrafficRate) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TrafficRate) GetMessagesPerSecond() float64 {
+	if x != nil {
+		return x.MessagesPerSecond
+	}
+	return 0
+}
+
+func (x *TrafficRate) GetBytesPerSecond() float64 {
+	if x != nil {
+		return x.BytesPerSecond
+	}
+	return 0
+}
+
 // A latency histogram.
 type Durations struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -690,7 +870,7 @@ type Durations struct {
 
 func (x *Durations) Reset() {
 	*x = Durations{}
-	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	mi := &file_raftbroker_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +882,7 @@ func (x *Durations) String() string {
 func (*Durations) ProtoMessage() {}
 
 func (x *Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	mi := &file_raftbroker_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +895,7 @@ func (x *Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Durations.ProtoReflect.Descriptor instead.
 func (*Durations) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{4}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Durations) GetCount() int64 {
@@ -743,7 +923,7 @@ type DurationBucket struct {
 
 func (x *DurationBucket) Reset() {
 	*x = DurationBucket{}
-	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -755,7 +935,7 @@ func (x *DurationBucket) String() string {
 func (*DurationBucket) ProtoMessage() {}
 
 func (x *DurationBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -768,7 +948,7 @@ func (x *DurationBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DurationBucket.ProtoReflect.Descriptor instead.
 func (*DurationBucket) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{5}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DurationBucket) GetSeconds() float64 {
@@ -803,7 +983,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +995,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +1008,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Member) GetId() string {
@@ -904,7 +1084,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_raftbroker_admin_proto_msgTypes[7]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -916,7 +1096,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[7]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -929,7 +1109,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Replica) GetShard() int32 {
@@ -1061,7 +1241,7 @@ type CatchUp struct {
 
 func (x *CatchUp) Reset() {
 	*x = CatchUp{}
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1253,7 @@ func (x *CatchUp) String() string {
 func (*CatchUp) ProtoMessage() {}
 
 func (x *CatchUp) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1266,7 @@ func (x *CatchUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CatchUp.ProtoReflect.Descriptor instead.
 func (*CatchUp) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CatchUp) GetKind() CatchUp_Kind {
@@ -1134,7 +1314,7 @@ type ListSubscriptionsRequest struct {
 
 func (x *ListSubscriptionsRequest) Reset() {
 	*x = ListSubscriptionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1326,7 @@ func (x *ListSubscriptionsRequest) String() string {
 func (*ListSubscriptionsRequest) ProtoMessage() {}
 
 func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1339,7 @@ func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListSubscriptionsRequest) GetLimit() int32 {
@@ -1181,7 +1361,7 @@ type ListSubscriptionsResponse struct {
 
 func (x *ListSubscriptionsResponse) Reset() {
 	*x = ListSubscriptionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1373,7 @@ func (x *ListSubscriptionsResponse) String() string {
 func (*ListSubscriptionsResponse) ProtoMessage() {}
 
 func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1386,7 @@ func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListSubscriptionsResponse) GetSubscriptions() []*SubscriptionDescription {
@@ -1245,7 +1425,7 @@ type SubscriptionDescription struct {
 
 func (x *SubscriptionDescription) Reset() {
 	*x = SubscriptionDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1437,7 @@ func (x *SubscriptionDescription) String() string {
 func (*SubscriptionDescription) ProtoMessage() {}
 
 func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1270,7 +1450,7 @@ func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriptionDescription.ProtoReflect.Descriptor instead.
 func (*SubscriptionDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SubscriptionDescription) GetSubject() string {
@@ -1337,7 +1517,7 @@ type DescribeClusterRequest struct {
 
 func (x *DescribeClusterRequest) Reset() {
 	*x = DescribeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1529,7 @@ func (x *DescribeClusterRequest) String() string {
 func (*DescribeClusterRequest) ProtoMessage() {}
 
 func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1542,7 @@ func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterRequest.ProtoReflect.Descriptor instead.
 func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
 }
 
 type ClusterDescription struct {
@@ -1397,7 +1577,7 @@ type ClusterDescription struct {
 
 func (x *ClusterDescription) Reset() {
 	*x = ClusterDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1589,7 @@ func (x *ClusterDescription) String() string {
 func (*ClusterDescription) ProtoMessage() {}
 
 func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1602,7 @@ func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDescription.ProtoReflect.Descriptor instead.
 func (*ClusterDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClusterDescription) GetVersion() int64 {
@@ -1526,7 +1706,7 @@ type ClusterMember struct {
 
 func (x *ClusterMember) Reset() {
 	*x = ClusterMember{}
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1718,7 @@ func (x *ClusterMember) String() string {
 func (*ClusterMember) ProtoMessage() {}
 
 func (x *ClusterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1731,7 @@ func (x *ClusterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMember.ProtoReflect.Descriptor instead.
 func (*ClusterMember) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClusterMember) GetId() string {
@@ -1609,7 +1789,7 @@ type ShardPlacement struct {
 
 func (x *ShardPlacement) Reset() {
 	*x = ShardPlacement{}
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1801,7 @@ func (x *ShardPlacement) String() string {
 func (*ShardPlacement) ProtoMessage() {}
 
 func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1814,7 @@ func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardPlacement.ProtoReflect.Descriptor instead.
 func (*ShardPlacement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ShardPlacement) GetShard() int32 {
@@ -1678,7 +1858,7 @@ type ChangeClusterRequest struct {
 
 func (x *ChangeClusterRequest) Reset() {
 	*x = ChangeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1870,7 @@ func (x *ChangeClusterRequest) String() string {
 func (*ChangeClusterRequest) ProtoMessage() {}
 
 func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1883,7 @@ func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeClusterRequest.ProtoReflect.Descriptor instead.
 func (*ChangeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ChangeClusterRequest) GetChange() isChangeClusterRequest_Change {
@@ -1876,7 +2056,7 @@ type MoveReplica struct {
 
 func (x *MoveReplica) Reset() {
 	*x = MoveReplica{}
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +2068,7 @@ func (x *MoveReplica) String() string {
 func (*MoveReplica) ProtoMessage() {}
 
 func (x *MoveReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +2081,7 @@ func (x *MoveReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveReplica.ProtoReflect.Descriptor instead.
 func (*MoveReplica) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MoveReplica) GetShard() int32 {
@@ -1936,7 +2116,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1948,7 +2128,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1961,7 +2141,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TransferLeadershipRequest) GetShard() int32 {
@@ -1987,7 +2167,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1999,7 +2179,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2012,7 +2192,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TransferLeadershipResponse) GetLeaderId() string {
@@ -2045,7 +2225,7 @@ type SubjectSettings struct {
 
 func (x *SubjectSettings) Reset() {
 	*x = SubjectSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2237,7 @@ func (x *SubjectSettings) String() string {
 func (*SubjectSettings) ProtoMessage() {}
 
 func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2250,7 @@ func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectSettings.ProtoReflect.Descriptor instead.
 func (*SubjectSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SubjectSettings) GetDefaultExpirationSeconds() int32 {
@@ -2137,7 +2317,7 @@ type SubjectDescription struct {
 
 func (x *SubjectDescription) Reset() {
 	*x = SubjectDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2149,7 +2329,7 @@ func (x *SubjectDescription) String() string {
 func (*SubjectDescription) ProtoMessage() {}
 
 func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2162,7 +2342,7 @@ func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectDescription.ProtoReflect.Descriptor instead.
 func (*SubjectDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SubjectDescription) GetSubject() string {
@@ -2259,7 +2439,7 @@ type CreateSubjectRequest struct {
 
 func (x *CreateSubjectRequest) Reset() {
 	*x = CreateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2451,7 @@ func (x *CreateSubjectRequest) String() string {
 func (*CreateSubjectRequest) ProtoMessage() {}
 
 func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2464,7 @@ func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*CreateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CreateSubjectRequest) GetSubject() string {
@@ -2317,7 +2497,7 @@ type ListSubjectsRequest struct {
 
 func (x *ListSubjectsRequest) Reset() {
 	*x = ListSubjectsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2509,7 @@ func (x *ListSubjectsRequest) String() string {
 func (*ListSubjectsRequest) ProtoMessage() {}
 
 func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2522,7 @@ func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubjectsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListSubjectsRequest) GetPrefix() string {
@@ -2387,7 +2567,7 @@ type ListSubjectsResponse struct {
 
 func (x *ListSubjectsResponse) Reset() {
 	*x = ListSubjectsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2579,7 @@ func (x *ListSubjectsResponse) String() string {
 func (*ListSubjectsResponse) ProtoMessage() {}
 
 func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2592,7 @@ func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubjectsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListSubjectsResponse) GetSubjects() []*SubjectDescription {
@@ -2445,7 +2625,7 @@ type DescribeSubjectRequest struct {
 
 func (x *DescribeSubjectRequest) Reset() {
 	*x = DescribeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2637,7 @@ func (x *DescribeSubjectRequest) String() string {
 func (*DescribeSubjectRequest) ProtoMessage() {}
 
 func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2650,7 @@ func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DescribeSubjectRequest) GetSubject() string {
@@ -2491,7 +2671,7 @@ type UpdateSubjectRequest struct {
 
 func (x *UpdateSubjectRequest) Reset() {
 	*x = UpdateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2683,7 @@ func (x *UpdateSubjectRequest) String() string {
 func (*UpdateSubjectRequest) ProtoMessage() {}
 
 func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2696,7 @@ func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UpdateSubjectRequest) GetSubject() string {
@@ -2544,7 +2724,7 @@ type PurgeSubjectRequest struct {
 
 func (x *PurgeSubjectRequest) Reset() {
 	*x = PurgeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2736,7 @@ func (x *PurgeSubjectRequest) String() string {
 func (*PurgeSubjectRequest) ProtoMessage() {}
 
 func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2749,7 @@ func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PurgeSubjectRequest) GetSubject() string {
@@ -2596,7 +2776,7 @@ type PurgeSubjectResponse struct {
 
 func (x *PurgeSubjectResponse) Reset() {
 	*x = PurgeSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2788,7 @@ func (x *PurgeSubjectResponse) String() string {
 func (*PurgeSubjectResponse) ProtoMessage() {}
 
 func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2801,7 @@ func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectResponse.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PurgeSubjectResponse) GetFirstId() int64 {
@@ -2640,7 +2820,7 @@ type DeleteSubjectRequest struct {
 
 func (x *DeleteSubjectRequest) Reset() {
 	*x = DeleteSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2832,7 @@ func (x *DeleteSubjectRequest) String() string {
 func (*DeleteSubjectRequest) ProtoMessage() {}
 
 func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2845,7 @@ func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteSubjectRequest) GetSubject() string {
@@ -2685,7 +2865,7 @@ type DeleteSubjectResponse struct {
 
 func (x *DeleteSubjectResponse) Reset() {
 	*x = DeleteSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2697,7 +2877,7 @@ func (x *DeleteSubjectResponse) String() string {
 func (*DeleteSubjectResponse) ProtoMessage() {}
 
 func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2710,7 +2890,7 @@ func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteSubjectResponse) GetNextId() int64 {
@@ -2755,7 +2935,7 @@ type GroupSettings struct {
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2947,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2960,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GroupSettings) GetSubjects() []string {
@@ -2868,7 +3048,7 @@ type GroupStart struct {
 
 func (x *GroupStart) Reset() {
 	*x = GroupStart{}
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2880,7 +3060,7 @@ func (x *GroupStart) String() string {
 func (*GroupStart) ProtoMessage() {}
 
 func (x *GroupStart) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2893,7 +3073,7 @@ func (x *GroupStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStart.ProtoReflect.Descriptor instead.
 func (*GroupStart) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupStart) GetStart() isGroupStart_Start {
@@ -3005,7 +3185,7 @@ type GroupDescription struct {
 
 func (x *GroupDescription) Reset() {
 	*x = GroupDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3017,7 +3197,7 @@ func (x *GroupDescription) String() string {
 func (*GroupDescription) ProtoMessage() {}
 
 func (x *GroupDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3030,7 +3210,7 @@ func (x *GroupDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupDescription.ProtoReflect.Descriptor instead.
 func (*GroupDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GroupDescription) GetName() string {
@@ -3182,7 +3362,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3194,7 +3374,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3207,7 +3387,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListWorkersRequest) GetGroup() string {
@@ -3227,7 +3407,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3239,7 +3419,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3252,7 +3432,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*WorkerDescription {
@@ -3280,7 +3460,7 @@ type WorkerDescription struct {
 
 func (x *WorkerDescription) Reset() {
 	*x = WorkerDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3472,7 @@ func (x *WorkerDescription) String() string {
 func (*WorkerDescription) ProtoMessage() {}
 
 func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3485,7 @@ func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerDescription.ProtoReflect.Descriptor instead.
 func (*WorkerDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerDescription) GetName() string {
@@ -3363,7 +3543,7 @@ type HeldMessage struct {
 
 func (x *HeldMessage) Reset() {
 	*x = HeldMessage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3555,7 @@ func (x *HeldMessage) String() string {
 func (*HeldMessage) ProtoMessage() {}
 
 func (x *HeldMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3568,7 @@ func (x *HeldMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldMessage.ProtoReflect.Descriptor instead.
 func (*HeldMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeldMessage) GetSubject() string {
@@ -3432,7 +3612,7 @@ type ListRetriesRequest struct {
 
 func (x *ListRetriesRequest) Reset() {
 	*x = ListRetriesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3444,7 +3624,7 @@ func (x *ListRetriesRequest) String() string {
 func (*ListRetriesRequest) ProtoMessage() {}
 
 func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3457,7 +3637,7 @@ func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRetriesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListRetriesRequest) GetGroup() string {
@@ -3492,7 +3672,7 @@ type ListRetriesResponse struct {
 
 func (x *ListRetriesResponse) Reset() {
 	*x = ListRetriesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3504,7 +3684,7 @@ func (x *ListRetriesResponse) String() string {
 func (*ListRetriesResponse) ProtoMessage() {}
 
 func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3517,7 +3697,7 @@ func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesResponse.ProtoReflect.Descriptor instead.
 func (*ListRetriesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListRetriesResponse) GetRetries() []*Retry {
@@ -3550,7 +3730,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3742,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3755,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Retry) GetSubject() string {
@@ -3622,7 +3802,7 @@ type ListPositionsRequest struct {
 
 func (x *ListPositionsRequest) Reset() {
 	*x = ListPositionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3634,7 +3814,7 @@ func (x *ListPositionsRequest) String() string {
 func (*ListPositionsRequest) ProtoMessage() {}
 
 func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +3827,7 @@ func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsRequest.ProtoReflect.Descriptor instead.
 func (*ListPositionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListPositionsRequest) GetSubject() string {
@@ -3666,7 +3846,7 @@ type ListPositionsResponse struct {
 
 func (x *ListPositionsResponse) Reset() {
 	*x = ListPositionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3858,7 @@ func (x *ListPositionsResponse) String() string {
 func (*ListPositionsResponse) ProtoMessage() {}
 
 func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3871,7 @@ func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsResponse.ProtoReflect.Descriptor instead.
 func (*ListPositionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListPositionsResponse) GetPositions() []*Position {
@@ -3718,7 +3898,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3730,7 +3910,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3743,7 +3923,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Position) GetGroup() string {
@@ -3796,7 +3976,7 @@ type RetentionPolicy struct {
 
 func (x *RetentionPolicy) Reset() {
 	*x = RetentionPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3808,7 +3988,7 @@ func (x *RetentionPolicy) String() string {
 func (*RetentionPolicy) ProtoMessage() {}
 
 func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,7 +4001,7 @@ func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPolicy.ProtoReflect.Descriptor instead.
 func (*RetentionPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RetentionPolicy) GetSubjects() string {
@@ -3865,7 +4045,7 @@ type SetRetentionRequest struct {
 
 func (x *SetRetentionRequest) Reset() {
 	*x = SetRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3877,7 +4057,7 @@ func (x *SetRetentionRequest) String() string {
 func (*SetRetentionRequest) ProtoMessage() {}
 
 func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3890,7 +4070,7 @@ func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionRequest.ProtoReflect.Descriptor instead.
 func (*SetRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetRetentionRequest) GetPolicy() *RetentionPolicy {
@@ -3924,7 +4104,7 @@ type SetRetentionResponse struct {
 
 func (x *SetRetentionResponse) Reset() {
 	*x = SetRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3936,7 +4116,7 @@ func (x *SetRetentionResponse) String() string {
 func (*SetRetentionResponse) ProtoMessage() {}
 
 func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3949,7 +4129,7 @@ func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionResponse.ProtoReflect.Descriptor instead.
 func (*SetRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetRetentionResponse) GetSubjects() int64 {
@@ -3995,7 +4175,7 @@ type ListRetentionRequest struct {
 
 func (x *ListRetentionRequest) Reset() {
 	*x = ListRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4187,7 @@ func (x *ListRetentionRequest) String() string {
 func (*ListRetentionRequest) ProtoMessage() {}
 
 func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4200,7 @@ func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ListRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
 }
 
 type ListRetentionResponse struct {
@@ -4035,7 +4215,7 @@ type ListRetentionResponse struct {
 
 func (x *ListRetentionResponse) Reset() {
 	*x = ListRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4227,7 @@ func (x *ListRetentionResponse) String() string {
 func (*ListRetentionResponse) ProtoMessage() {}
 
 func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4240,7 @@ func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ListRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListRetentionResponse) GetPolicies() []*RetentionPolicy {
@@ -4087,7 +4267,7 @@ type DeleteRetentionRequest struct {
 
 func (x *DeleteRetentionRequest) Reset() {
 	*x = DeleteRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4099,7 +4279,7 @@ func (x *DeleteRetentionRequest) String() string {
 func (*DeleteRetentionRequest) ProtoMessage() {}
 
 func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4112,7 +4292,7 @@ func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DeleteRetentionRequest) GetSubjects() string {
@@ -4130,7 +4310,7 @@ type DeleteRetentionResponse struct {
 
 func (x *DeleteRetentionResponse) Reset() {
 	*x = DeleteRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4142,7 +4322,7 @@ func (x *DeleteRetentionResponse) String() string {
 func (*DeleteRetentionResponse) ProtoMessage() {}
 
 func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4155,7 +4335,7 @@ func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
 }
 
 type ResumeRetentionRequest struct {
@@ -4166,7 +4346,7 @@ type ResumeRetentionRequest struct {
 
 func (x *ResumeRetentionRequest) Reset() {
 	*x = ResumeRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4358,7 @@ func (x *ResumeRetentionRequest) String() string {
 func (*ResumeRetentionRequest) ProtoMessage() {}
 
 func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4371,7 @@ func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
 }
 
 type ResumeRetentionResponse struct {
@@ -4202,7 +4382,7 @@ type ResumeRetentionResponse struct {
 
 func (x *ResumeRetentionResponse) Reset() {
 	*x = ResumeRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +4394,7 @@ func (x *ResumeRetentionResponse) String() string {
 func (*ResumeRetentionResponse) ProtoMessage() {}
 
 func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +4407,7 @@ func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
 }
 
 type CreateGroupRequest struct {
@@ -4243,7 +4423,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4255,7 +4435,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4268,7 +4448,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CreateGroupRequest) GetName() string {
@@ -4304,7 +4484,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4496,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4509,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListGroupsRequest) GetPageSize() int32 {
@@ -4357,7 +4537,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4369,7 +4549,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4382,7 +4562,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*GroupDescription {
@@ -4408,7 +4588,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4600,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4613,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -4454,7 +4634,7 @@ type UpdateGroupRequest struct {
 
 func (x *UpdateGroupRequest) Reset() {
 	*x = UpdateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4466,7 +4646,7 @@ func (x *UpdateGroupRequest) String() string {
 func (*UpdateGroupRequest) ProtoMessage() {}
 
 func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4479,7 +4659,7 @@ func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
 func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *UpdateGroupRequest) GetName() string {
@@ -4510,7 +4690,7 @@ type SeekGroupRequest struct {
 
 func (x *SeekGroupRequest) Reset() {
 	*x = SeekGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4702,7 @@ func (x *SeekGroupRequest) String() string {
 func (*SeekGroupRequest) ProtoMessage() {}
 
 func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4715,7 @@ func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekGroupRequest.ProtoReflect.Descriptor instead.
 func (*SeekGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SeekGroupRequest) GetName() string {
@@ -4599,7 +4779,7 @@ type SubjectId struct {
 
 func (x *SubjectId) Reset() {
 	*x = SubjectId{}
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4611,7 +4791,7 @@ func (x *SubjectId) String() string {
 func (*SubjectId) ProtoMessage() {}
 
 func (x *SubjectId) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4624,7 +4804,7 @@ func (x *SubjectId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectId.ProtoReflect.Descriptor instead.
 func (*SubjectId) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SubjectId) GetSubject() string {
@@ -4650,7 +4830,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4662,7 +4842,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4675,7 +4855,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -4693,7 +4873,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4885,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4898,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
 }
 
 // A message that a group has stopped retrying. A dead letter contains a copy of the message, which is unaffected by
@@ -4744,7 +4924,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4756,7 +4936,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4769,7 +4949,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DeadLetter) GetSubject() string {
@@ -4852,7 +5032,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4864,7 +5044,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4877,7 +5057,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListDeadLettersRequest) GetGroup() string {
@@ -4928,7 +5108,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5120,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5133,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListDeadLettersResponse) GetDeadLetters() []*DeadLetter {
@@ -4981,7 +5161,7 @@ type DeadLetterRequest struct {
 
 func (x *DeadLetterRequest) Reset() {
 	*x = DeadLetterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4993,7 +5173,7 @@ func (x *DeadLetterRequest) String() string {
 func (*DeadLetterRequest) ProtoMessage() {}
 
 func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5006,7 +5186,7 @@ func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterRequest.ProtoReflect.Descriptor instead.
 func (*DeadLetterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DeadLetterRequest) GetGroup() string {
@@ -5040,7 +5220,7 @@ type ResendDeadLetterResponse struct {
 
 func (x *ResendDeadLetterResponse) Reset() {
 	*x = ResendDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5052,7 +5232,7 @@ func (x *ResendDeadLetterResponse) String() string {
 func (*ResendDeadLetterResponse) ProtoMessage() {}
 
 func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5065,7 +5245,7 @@ func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*ResendDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ResendDeadLetterResponse) GetId() int64 {
@@ -5083,7 +5263,7 @@ type DropDeadLetterResponse struct {
 
 func (x *DropDeadLetterResponse) Reset() {
 	*x = DropDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5095,7 +5275,7 @@ func (x *DropDeadLetterResponse) String() string {
 func (*DropDeadLetterResponse) ProtoMessage() {}
 
 func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5108,7 +5288,7 @@ func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*DropDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
 }
 
 // The cluster's API keys, permissions and tenant quotas. At most 512 KiB.
@@ -5123,7 +5303,7 @@ type AccessPolicy struct {
 
 func (x *AccessPolicy) Reset() {
 	*x = AccessPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5135,7 +5315,7 @@ func (x *AccessPolicy) String() string {
 func (*AccessPolicy) ProtoMessage() {}
 
 func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5148,7 +5328,7 @@ func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessPolicy.ProtoReflect.Descriptor instead.
 func (*AccessPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AccessPolicy) GetKeys() []*ApiKey {
@@ -5188,7 +5368,7 @@ type ApiKey struct {
 
 func (x *ApiKey) Reset() {
 	*x = ApiKey{}
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5200,7 +5380,7 @@ func (x *ApiKey) String() string {
 func (*ApiKey) ProtoMessage() {}
 
 func (x *ApiKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5213,7 +5393,7 @@ func (x *ApiKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApiKey.ProtoReflect.Descriptor instead.
 func (*ApiKey) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ApiKey) GetName() string {
@@ -5250,7 +5430,7 @@ type Permission struct {
 
 func (x *Permission) Reset() {
 	*x = Permission{}
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5442,7 @@ func (x *Permission) String() string {
 func (*Permission) ProtoMessage() {}
 
 func (x *Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5455,7 @@ func (x *Permission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Permission.ProtoReflect.Descriptor instead.
 func (*Permission) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Permission) GetPrincipal() string {
@@ -5322,7 +5502,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5334,7 +5514,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5347,7 +5527,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Tenant) GetName() string {
@@ -5407,7 +5587,7 @@ type DescribeAccessRequest struct {
 
 func (x *DescribeAccessRequest) Reset() {
 	*x = DescribeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5419,7 +5599,7 @@ func (x *DescribeAccessRequest) String() string {
 func (*DescribeAccessRequest) ProtoMessage() {}
 
 func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5432,7 +5612,7 @@ func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAccessRequest.ProtoReflect.Descriptor instead.
 func (*DescribeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
 }
 
 type ChangeAccessRequest struct {
@@ -5452,7 +5632,7 @@ type ChangeAccessRequest struct {
 
 func (x *ChangeAccessRequest) Reset() {
 	*x = ChangeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5464,7 +5644,7 @@ func (x *ChangeAccessRequest) String() string {
 func (*ChangeAccessRequest) ProtoMessage() {}
 
 func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5477,7 +5657,7 @@ func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ChangeAccessRequest) GetChange() isChangeAccessRequest_Change {
@@ -5595,7 +5775,7 @@ type ChangeAccessResponse struct {
 
 func (x *ChangeAccessResponse) Reset() {
 	*x = ChangeAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5607,7 +5787,7 @@ func (x *ChangeAccessResponse) String() string {
 func (*ChangeAccessResponse) ProtoMessage() {}
 
 func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5620,7 +5800,7 @@ func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ChangeAccessResponse) GetUnconfirmedMembers() []string {
@@ -5643,7 +5823,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5655,7 +5835,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5668,7 +5848,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CheckAccessRequest) GetAction() Action {
@@ -5704,7 +5884,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5716,7 +5896,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5729,7 +5909,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -5758,7 +5938,7 @@ type CreateCheckpointRequest struct {
 
 func (x *CreateCheckpointRequest) Reset() {
 	*x = CreateCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5770,7 +5950,7 @@ func (x *CreateCheckpointRequest) String() string {
 func (*CreateCheckpointRequest) ProtoMessage() {}
 
 func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5783,7 +5963,7 @@ func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CreateCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CreateCheckpointRequest) GetShard() int32 {
@@ -5820,7 +6000,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5832,7 +6012,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5845,7 +6025,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Checkpoint) GetId() string {
@@ -5909,7 +6089,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5921,7 +6101,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5934,7 +6114,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -5969,7 +6149,7 @@ type ReadCheckpointRequest struct {
 
 func (x *ReadCheckpointRequest) Reset() {
 	*x = ReadCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6161,7 @@ func (x *ReadCheckpointRequest) String() string {
 func (*ReadCheckpointRequest) ProtoMessage() {}
 
 func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6174,7 @@ func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReadCheckpointRequest) GetId() string {
@@ -6028,7 +6208,7 @@ type ReadCheckpointResponse struct {
 
 func (x *ReadCheckpointResponse) Reset() {
 	*x = ReadCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6040,7 +6220,7 @@ func (x *ReadCheckpointResponse) String() string {
 func (*ReadCheckpointResponse) ProtoMessage() {}
 
 func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6053,7 +6233,7 @@ func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReadCheckpointResponse) GetContent() []byte {
@@ -6072,7 +6252,7 @@ type DeleteCheckpointRequest struct {
 
 func (x *DeleteCheckpointRequest) Reset() {
 	*x = DeleteCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6084,7 +6264,7 @@ func (x *DeleteCheckpointRequest) String() string {
 func (*DeleteCheckpointRequest) ProtoMessage() {}
 
 func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6097,7 +6277,7 @@ func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *DeleteCheckpointRequest) GetId() string {
@@ -6115,7 +6295,7 @@ type DeleteCheckpointResponse struct {
 
 func (x *DeleteCheckpointResponse) Reset() {
 	*x = DeleteCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6127,7 +6307,7 @@ func (x *DeleteCheckpointResponse) String() string {
 func (*DeleteCheckpointResponse) ProtoMessage() {}
 
 func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6140,7 +6320,7 @@ func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
 }
 
 type ReadLogRequest struct {
@@ -6160,7 +6340,7 @@ type ReadLogRequest struct {
 
 func (x *ReadLogRequest) Reset() {
 	*x = ReadLogRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6172,7 +6352,7 @@ func (x *ReadLogRequest) String() string {
 func (*ReadLogRequest) ProtoMessage() {}
 
 func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6185,7 +6365,7 @@ func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogRequest.ProtoReflect.Descriptor instead.
 func (*ReadLogRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ReadLogRequest) GetClusterId() string {
@@ -6234,7 +6414,7 @@ type ReadLogResponse struct {
 
 func (x *ReadLogResponse) Reset() {
 	*x = ReadLogResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6246,7 +6426,7 @@ func (x *ReadLogResponse) String() string {
 func (*ReadLogResponse) ProtoMessage() {}
 
 func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6259,7 +6439,7 @@ func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogResponse.ProtoReflect.Descriptor instead.
 func (*ReadLogResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ReadLogResponse) GetEntries() []*CommittedEntry {
@@ -6302,7 +6482,7 @@ type CommittedEntry struct {
 
 func (x *CommittedEntry) Reset() {
 	*x = CommittedEntry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6314,7 +6494,7 @@ func (x *CommittedEntry) String() string {
 func (*CommittedEntry) ProtoMessage() {}
 
 func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6327,7 +6507,7 @@ func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommittedEntry.ProtoReflect.Descriptor instead.
 func (*CommittedEntry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CommittedEntry) GetTerm() int64 {
@@ -6361,7 +6541,7 @@ type RecordBackupRequest struct {
 
 func (x *RecordBackupRequest) Reset() {
 	*x = RecordBackupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6373,7 +6553,7 @@ func (x *RecordBackupRequest) String() string {
 func (*RecordBackupRequest) ProtoMessage() {}
 
 func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6386,7 +6566,7 @@ func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
 func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RecordBackupRequest) GetUntilMillis() int64 {
@@ -6404,7 +6584,7 @@ type RecordBackupResponse struct {
 
 func (x *RecordBackupResponse) Reset() {
 	*x = RecordBackupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6416,7 +6596,7 @@ func (x *RecordBackupResponse) String() string {
 func (*RecordBackupResponse) ProtoMessage() {}
 
 func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6429,7 +6609,7 @@ func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
 func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
 }
 
 type CheckStorageRequest struct {
@@ -6440,7 +6620,7 @@ type CheckStorageRequest struct {
 
 func (x *CheckStorageRequest) Reset() {
 	*x = CheckStorageRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6452,7 +6632,7 @@ func (x *CheckStorageRequest) String() string {
 func (*CheckStorageRequest) ProtoMessage() {}
 
 func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6465,7 +6645,7 @@ func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageRequest.ProtoReflect.Descriptor instead.
 func (*CheckStorageRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
 }
 
 type CheckStorageResponse struct {
@@ -6478,7 +6658,7 @@ type CheckStorageResponse struct {
 
 func (x *CheckStorageResponse) Reset() {
 	*x = CheckStorageResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6490,7 +6670,7 @@ func (x *CheckStorageResponse) String() string {
 func (*CheckStorageResponse) ProtoMessage() {}
 
 func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6503,7 +6683,7 @@ func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageResponse.ProtoReflect.Descriptor instead.
 func (*CheckStorageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CheckStorageResponse) GetChecks() []*StorageCheck {
@@ -6533,7 +6713,7 @@ type StorageCheck struct {
 
 func (x *StorageCheck) Reset() {
 	*x = StorageCheck{}
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6545,7 +6725,7 @@ func (x *StorageCheck) String() string {
 func (*StorageCheck) ProtoMessage() {}
 
 func (x *StorageCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6558,7 +6738,7 @@ func (x *StorageCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageCheck.ProtoReflect.Descriptor instead.
 func (*StorageCheck) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StorageCheck) GetName() string {
@@ -6600,7 +6780,7 @@ type ShardStorage struct {
 
 func (x *ShardStorage) Reset() {
 	*x = ShardStorage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6792,7 @@ func (x *ShardStorage) String() string {
 func (*ShardStorage) ProtoMessage() {}
 
 func (x *ShardStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6625,7 +6805,7 @@ func (x *ShardStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStorage.ProtoReflect.Descriptor instead.
 func (*ShardStorage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ShardStorage) GetShard() int32 {
@@ -6682,7 +6862,7 @@ type MessageIdRange struct {
 
 func (x *MessageIdRange) Reset() {
 	*x = MessageIdRange{}
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6694,7 +6874,7 @@ func (x *MessageIdRange) String() string {
 func (*MessageIdRange) ProtoMessage() {}
 
 func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6707,7 +6887,7 @@ func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageIdRange.ProtoReflect.Descriptor instead.
 func (*MessageIdRange) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *MessageIdRange) GetSubject() string {
@@ -6739,7 +6919,7 @@ type DescribeSchemaRequest struct {
 
 func (x *DescribeSchemaRequest) Reset() {
 	*x = DescribeSchemaRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6931,7 @@ func (x *DescribeSchemaRequest) String() string {
 func (*DescribeSchemaRequest) ProtoMessage() {}
 
 func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6944,7 @@ func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{97}
 }
 
 type DescribeSchemaResponse struct {
@@ -6779,7 +6959,7 @@ type DescribeSchemaResponse struct {
 
 func (x *DescribeSchemaResponse) Reset() {
 	*x = DescribeSchemaResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6791,7 +6971,7 @@ func (x *DescribeSchemaResponse) String() string {
 func (*DescribeSchemaResponse) ProtoMessage() {}
 
 func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6804,7 +6984,7 @@ func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaResponse.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *DescribeSchemaResponse) GetCql() string {
@@ -6830,7 +7010,7 @@ type SkipLostMessagesRequest struct {
 
 func (x *SkipLostMessagesRequest) Reset() {
 	*x = SkipLostMessagesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[96]
+	mi := &file_raftbroker_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6842,7 +7022,7 @@ func (x *SkipLostMessagesRequest) String() string {
 func (*SkipLostMessagesRequest) ProtoMessage() {}
 
 func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[96]
+	mi := &file_raftbroker_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6855,7 +7035,7 @@ func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{96}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
@@ -6875,7 +7055,7 @@ type SkipLostMessagesResponse struct {
 
 func (x *SkipLostMessagesResponse) Reset() {
 	*x = SkipLostMessagesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[97]
+	mi := &file_raftbroker_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6887,7 +7067,7 @@ func (x *SkipLostMessagesResponse) String() string {
 func (*SkipLostMessagesResponse) ProtoMessage() {}
 
 func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[97]
+	mi := &file_raftbroker_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6900,7 +7080,7 @@ func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{97}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SkipLostMessagesResponse) GetSkipped() int64 {
@@ -6946,7 +7126,18 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\afetched\x18\x06 \x01(\x03R\afetched\x12\x16\n" +
 	"\x06errors\x18\a \x01(\x03R\x06errors\x125\n" +
 	"\tpublishes\x18\b \x01(\v2\x17.broker.admin.DurationsR\tpublishes\x121\n" +
-	"\afetches\x18\t \x01(\v2\x17.broker.admin.DurationsR\afetches\"Y\n" +
+	"\afetches\x18\t \x01(\v2\x17.broker.admin.DurationsR\afetches\"\x18\n" +
+	"\x16DescribeTrafficRequest\"\x92\x02\n" +
+	"\x12TrafficDescription\x12/\n" +
+	"\x05total\x18\x01 \x01(\v2\x19.broker.admin.TrafficRateR\x05total\x125\n" +
+	"\bsubjects\x18\x02 \x03(\v2\x19.broker.admin.TrafficRateR\bsubjects\x123\n" +
+	"\aclients\x18\x03 \x03(\v2\x19.broker.admin.TrafficRateR\aclients\x12F\n" +
+	"\x11throttled_clients\x18\x04 \x03(\v2\x19.broker.admin.TrafficRateR\x10throttledClients\x12\x17\n" +
+	"\anode_id\x18\x05 \x01(\tR\x06nodeId\"{\n" +
+	"\vTrafficRate\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
+	"\x13messages_per_second\x18\x02 \x01(\x01R\x11messagesPerSecond\x12(\n" +
+	"\x10bytes_per_second\x18\x03 \x01(\x01R\x0ebytesPerSecond\"Y\n" +
 	"\tDurations\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x03R\x05count\x126\n" +
 	"\abuckets\x18\x02 \x03(\v2\x1c.broker.admin.DurationBucketR\abuckets\"@\n" +
@@ -7303,10 +7494,10 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\fAccessPolicy\x12(\n" +
 	"\x04keys\x18\x01 \x03(\v2\x14.broker.admin.ApiKeyR\x04keys\x12:\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x18.broker.admin.PermissionR\vpermissions\x12.\n" +
-	"\atenants\x18\x03 \x03(\v2\x14.broker.admin.TenantR\atenants\"e\n" +
+	"\atenants\x18\x03 \x03(\v2\x14.broker.admin.TenantR\atenants\"`\n" +
 	"\x06ApiKey\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
-	"\x06sha256\x18\x02 \x01(\fB\x03\x80\x01\x01R\x06sha256\x12*\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12*\n" +
 	"\x11expires_at_millis\x18\x03 \x01(\x03R\x0fexpiresAtMillis\"v\n" +
 	"\n" +
 	"Permission\x12\x1c\n" +
@@ -7435,11 +7626,12 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aMONITOR\x10\a\x12\v\n" +
 	"\aCONSUME\x10\b\x12\n" +
 	"\n" +
-	"\x06BACKUP\x10\t2\xf3\x1a\n" +
+	"\x06BACKUP\x10\t2\xce\x1b\n" +
 	"\x05Admin\x12P\n" +
 	"\fDescribeNode\x12!.broker.admin.DescribeNodeRequest\x1a\x1d.broker.admin.NodeDescription\x12g\n" +
 	"\x12TransferLeadership\x12'.broker.admin.TransferLeadershipRequest\x1a(.broker.admin.TransferLeadershipResponse\x12d\n" +
 	"\x11ListSubscriptions\x12&.broker.admin.ListSubscriptionsRequest\x1a'.broker.admin.ListSubscriptionsResponse\x12Y\n" +
+	"\x0fDescribeTraffic\x12$.broker.admin.DescribeTrafficRequest\x1a .broker.admin.TrafficDescription\x12Y\n" +
 	"\x0fDescribeCluster\x12$.broker.admin.DescribeClusterRequest\x1a .broker.admin.ClusterDescription\x12U\n" +
 	"\rChangeCluster\x12\".broker.admin.ChangeClusterRequest\x1a .broker.admin.ClusterDescription\x12U\n" +
 	"\rCreateSubject\x12\".broker.admin.CreateSubjectRequest\x1a .broker.admin.SubjectDescription\x12U\n" +
@@ -7476,9 +7668,9 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\fRecordBackup\x12!.broker.admin.RecordBackupRequest\x1a\".broker.admin.RecordBackupResponse\x12U\n" +
 	"\fCheckStorage\x12!.broker.admin.CheckStorageRequest\x1a\".broker.admin.CheckStorageResponse\x12[\n" +
 	"\x0eDescribeSchema\x12#.broker.admin.DescribeSchemaRequest\x1a$.broker.admin.DescribeSchemaResponse\x12a\n" +
-	"\x10SkipLostMessages\x12%.broker.admin.SkipLostMessagesRequest\x1a&.broker.admin.SkipLostMessagesResponseBM\n" +
+	"\x10SkipLostMessages\x12%.broker.admin.SkipLostMessagesRequest\x1a&.broker.admin.SkipLostMessagesResponseB\xaa\x01\n" +
 	"\x1aorg.raftbroker.proto.adminB\n" +
-	"AdminProtoP\x01Z!raftbroker.org/broker/admin;adminb\x06proto3"
+	"AdminProtoP\x01Z!raftbroker.org/broker/admin;admin\xa2\x02\x04RFBA\xaa\x02\x10RaftBroker.Admin\xca\x02\x10RaftBroker\\Admin\xe2\x02\x19RaftBroker\\Admin\\Metadata\xea\x02\x11RaftBroker::Adminb\x06proto3"
 
 var (
 	file_raftbroker_admin_proto_rawDescOnce sync.Once
@@ -7493,7 +7685,7 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
@@ -7504,237 +7696,246 @@ var file_raftbroker_admin_proto_goTypes = []any{
 	(*NodeDescription)(nil),            // 6: broker.admin.NodeDescription
 	(*NodeCondition)(nil),              // 7: broker.admin.NodeCondition
 	(*Activity)(nil),                   // 8: broker.admin.Activity
-	(*Durations)(nil),                  // 9: broker.admin.Durations
-	(*DurationBucket)(nil),             // 10: broker.admin.DurationBucket
-	(*Member)(nil),                     // 11: broker.admin.Member
-	(*Replica)(nil),                    // 12: broker.admin.Replica
-	(*CatchUp)(nil),                    // 13: broker.admin.CatchUp
-	(*ListSubscriptionsRequest)(nil),   // 14: broker.admin.ListSubscriptionsRequest
-	(*ListSubscriptionsResponse)(nil),  // 15: broker.admin.ListSubscriptionsResponse
-	(*SubscriptionDescription)(nil),    // 16: broker.admin.SubscriptionDescription
-	(*DescribeClusterRequest)(nil),     // 17: broker.admin.DescribeClusterRequest
-	(*ClusterDescription)(nil),         // 18: broker.admin.ClusterDescription
-	(*ClusterMember)(nil),              // 19: broker.admin.ClusterMember
-	(*ShardPlacement)(nil),             // 20: broker.admin.ShardPlacement
-	(*ChangeClusterRequest)(nil),       // 21: broker.admin.ChangeClusterRequest
-	(*MoveReplica)(nil),                // 22: broker.admin.MoveReplica
-	(*TransferLeadershipRequest)(nil),  // 23: broker.admin.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 24: broker.admin.TransferLeadershipResponse
-	(*SubjectSettings)(nil),            // 25: broker.admin.SubjectSettings
-	(*SubjectDescription)(nil),         // 26: broker.admin.SubjectDescription
-	(*CreateSubjectRequest)(nil),       // 27: broker.admin.CreateSubjectRequest
-	(*ListSubjectsRequest)(nil),        // 28: broker.admin.ListSubjectsRequest
-	(*ListSubjectsResponse)(nil),       // 29: broker.admin.ListSubjectsResponse
-	(*DescribeSubjectRequest)(nil),     // 30: broker.admin.DescribeSubjectRequest
-	(*UpdateSubjectRequest)(nil),       // 31: broker.admin.UpdateSubjectRequest
-	(*PurgeSubjectRequest)(nil),        // 32: broker.admin.PurgeSubjectRequest
-	(*PurgeSubjectResponse)(nil),       // 33: broker.admin.PurgeSubjectResponse
-	(*DeleteSubjectRequest)(nil),       // 34: broker.admin.DeleteSubjectRequest
-	(*DeleteSubjectResponse)(nil),      // 35: broker.admin.DeleteSubjectResponse
-	(*GroupSettings)(nil),              // 36: broker.admin.GroupSettings
-	(*GroupStart)(nil),                 // 37: broker.admin.GroupStart
-	(*GroupDescription)(nil),           // 38: broker.admin.GroupDescription
-	(*ListWorkersRequest)(nil),         // 39: broker.admin.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 40: broker.admin.ListWorkersResponse
-	(*WorkerDescription)(nil),          // 41: broker.admin.WorkerDescription
-	(*HeldMessage)(nil),                // 42: broker.admin.HeldMessage
-	(*ListRetriesRequest)(nil),         // 43: broker.admin.ListRetriesRequest
-	(*ListRetriesResponse)(nil),        // 44: broker.admin.ListRetriesResponse
-	(*Retry)(nil),                      // 45: broker.admin.Retry
-	(*ListPositionsRequest)(nil),       // 46: broker.admin.ListPositionsRequest
-	(*ListPositionsResponse)(nil),      // 47: broker.admin.ListPositionsResponse
-	(*Position)(nil),                   // 48: broker.admin.Position
-	(*RetentionPolicy)(nil),            // 49: broker.admin.RetentionPolicy
-	(*SetRetentionRequest)(nil),        // 50: broker.admin.SetRetentionRequest
-	(*SetRetentionResponse)(nil),       // 51: broker.admin.SetRetentionResponse
-	(*ListRetentionRequest)(nil),       // 52: broker.admin.ListRetentionRequest
-	(*ListRetentionResponse)(nil),      // 53: broker.admin.ListRetentionResponse
-	(*DeleteRetentionRequest)(nil),     // 54: broker.admin.DeleteRetentionRequest
-	(*DeleteRetentionResponse)(nil),    // 55: broker.admin.DeleteRetentionResponse
-	(*ResumeRetentionRequest)(nil),     // 56: broker.admin.ResumeRetentionRequest
-	(*ResumeRetentionResponse)(nil),    // 57: broker.admin.ResumeRetentionResponse
-	(*CreateGroupRequest)(nil),         // 58: broker.admin.CreateGroupRequest
-	(*ListGroupsRequest)(nil),          // 59: broker.admin.ListGroupsRequest
-	(*ListGroupsResponse)(nil),         // 60: broker.admin.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),       // 61: broker.admin.DescribeGroupRequest
-	(*UpdateGroupRequest)(nil),         // 62: broker.admin.UpdateGroupRequest
-	(*SeekGroupRequest)(nil),           // 63: broker.admin.SeekGroupRequest
-	(*SubjectId)(nil),                  // 64: broker.admin.SubjectId
-	(*DeleteGroupRequest)(nil),         // 65: broker.admin.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),        // 66: broker.admin.DeleteGroupResponse
-	(*DeadLetter)(nil),                 // 67: broker.admin.DeadLetter
-	(*ListDeadLettersRequest)(nil),     // 68: broker.admin.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),    // 69: broker.admin.ListDeadLettersResponse
-	(*DeadLetterRequest)(nil),          // 70: broker.admin.DeadLetterRequest
-	(*ResendDeadLetterResponse)(nil),   // 71: broker.admin.ResendDeadLetterResponse
-	(*DropDeadLetterResponse)(nil),     // 72: broker.admin.DropDeadLetterResponse
-	(*AccessPolicy)(nil),               // 73: broker.admin.AccessPolicy
-	(*ApiKey)(nil),                     // 74: broker.admin.ApiKey
-	(*Permission)(nil),                 // 75: broker.admin.Permission
-	(*Tenant)(nil),                     // 76: broker.admin.Tenant
-	(*DescribeAccessRequest)(nil),      // 77: broker.admin.DescribeAccessRequest
-	(*ChangeAccessRequest)(nil),        // 78: broker.admin.ChangeAccessRequest
-	(*ChangeAccessResponse)(nil),       // 79: broker.admin.ChangeAccessResponse
-	(*CheckAccessRequest)(nil),         // 80: broker.admin.CheckAccessRequest
-	(*CheckAccessResponse)(nil),        // 81: broker.admin.CheckAccessResponse
-	(*CreateCheckpointRequest)(nil),    // 82: broker.admin.CreateCheckpointRequest
-	(*Checkpoint)(nil),                 // 83: broker.admin.Checkpoint
-	(*CheckpointFile)(nil),             // 84: broker.admin.CheckpointFile
-	(*ReadCheckpointRequest)(nil),      // 85: broker.admin.ReadCheckpointRequest
-	(*ReadCheckpointResponse)(nil),     // 86: broker.admin.ReadCheckpointResponse
-	(*DeleteCheckpointRequest)(nil),    // 87: broker.admin.DeleteCheckpointRequest
-	(*DeleteCheckpointResponse)(nil),   // 88: broker.admin.DeleteCheckpointResponse
-	(*ReadLogRequest)(nil),             // 89: broker.admin.ReadLogRequest
-	(*ReadLogResponse)(nil),            // 90: broker.admin.ReadLogResponse
-	(*CommittedEntry)(nil),             // 91: broker.admin.CommittedEntry
-	(*RecordBackupRequest)(nil),        // 92: broker.admin.RecordBackupRequest
-	(*RecordBackupResponse)(nil),       // 93: broker.admin.RecordBackupResponse
-	(*CheckStorageRequest)(nil),        // 94: broker.admin.CheckStorageRequest
-	(*CheckStorageResponse)(nil),       // 95: broker.admin.CheckStorageResponse
-	(*StorageCheck)(nil),               // 96: broker.admin.StorageCheck
-	(*ShardStorage)(nil),               // 97: broker.admin.ShardStorage
-	(*MessageIdRange)(nil),             // 98: broker.admin.MessageIdRange
-	(*DescribeSchemaRequest)(nil),      // 99: broker.admin.DescribeSchemaRequest
-	(*DescribeSchemaResponse)(nil),     // 100: broker.admin.DescribeSchemaResponse
-	(*SkipLostMessagesRequest)(nil),    // 101: broker.admin.SkipLostMessagesRequest
-	(*SkipLostMessagesResponse)(nil),   // 102: broker.admin.SkipLostMessagesResponse
-	nil,                                // 103: broker.admin.DeadLetter.HeadersEntry
+	(*DescribeTrafficRequest)(nil),     // 9: broker.admin.DescribeTrafficRequest
+	(*TrafficDescription)(nil),         // 10: broker.admin.TrafficDescription
+	(*TrafficRate)(nil),                // 11: broker.admin.TrafficRate
+	(*Durations)(nil),                  // 12: broker.admin.Durations
+	(*DurationBucket)(nil),             // 13: broker.admin.DurationBucket
+	(*Member)(nil),                     // 14: broker.admin.Member
+	(*Replica)(nil),                    // 15: broker.admin.Replica
+	(*CatchUp)(nil),                    // 16: broker.admin.CatchUp
+	(*ListSubscriptionsRequest)(nil),   // 17: broker.admin.ListSubscriptionsRequest
+	(*ListSubscriptionsResponse)(nil),  // 18: broker.admin.ListSubscriptionsResponse
+	(*SubscriptionDescription)(nil),    // 19: broker.admin.SubscriptionDescription
+	(*DescribeClusterRequest)(nil),     // 20: broker.admin.DescribeClusterRequest
+	(*ClusterDescription)(nil),         // 21: broker.admin.ClusterDescription
+	(*ClusterMember)(nil),              // 22: broker.admin.ClusterMember
+	(*ShardPlacement)(nil),             // 23: broker.admin.ShardPlacement
+	(*ChangeClusterRequest)(nil),       // 24: broker.admin.ChangeClusterRequest
+	(*MoveReplica)(nil),                // 25: broker.admin.MoveReplica
+	(*TransferLeadershipRequest)(nil),  // 26: broker.admin.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 27: broker.admin.TransferLeadershipResponse
+	(*SubjectSettings)(nil),            // 28: broker.admin.SubjectSettings
+	(*SubjectDescription)(nil),         // 29: broker.admin.SubjectDescription
+	(*CreateSubjectRequest)(nil),       // 30: broker.admin.CreateSubjectRequest
+	(*ListSubjectsRequest)(nil),        // 31: broker.admin.ListSubjectsRequest
+	(*ListSubjectsResponse)(nil),       // 32: broker.admin.ListSubjectsResponse
+	(*DescribeSubjectRequest)(nil),     // 33: broker.admin.DescribeSubjectRequest
+	(*UpdateSubjectRequest)(nil),       // 34: broker.admin.UpdateSubjectRequest
+	(*PurgeSubjectRequest)(nil),        // 35: broker.admin.PurgeSubjectRequest
+	(*PurgeSubjectResponse)(nil),       // 36: broker.admin.PurgeSubjectResponse
+	(*DeleteSubjectRequest)(nil),       // 37: broker.admin.DeleteSubjectRequest
+	(*DeleteSubjectResponse)(nil),      // 38: broker.admin.DeleteSubjectResponse
+	(*GroupSettings)(nil),              // 39: broker.admin.GroupSettings
+	(*GroupStart)(nil),                 // 40: broker.admin.GroupStart
+	(*GroupDescription)(nil),           // 41: broker.admin.GroupDescription
+	(*ListWorkersRequest)(nil),         // 42: broker.admin.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 43: broker.admin.ListWorkersResponse
+	(*WorkerDescription)(nil),          // 44: broker.admin.WorkerDescription
+	(*HeldMessage)(nil),                // 45: broker.admin.HeldMessage
+	(*ListRetriesRequest)(nil),         // 46: broker.admin.ListRetriesRequest
+	(*ListRetriesResponse)(nil),        // 47: broker.admin.ListRetriesResponse
+	(*Retry)(nil),                      // 48: broker.admin.Retry
+	(*ListPositionsRequest)(nil),       // 49: broker.admin.ListPositionsRequest
+	(*ListPositionsResponse)(nil),      // 50: broker.admin.ListPositionsResponse
+	(*Position)(nil),                   // 51: broker.admin.Position
+	(*RetentionPolicy)(nil),            // 52: broker.admin.RetentionPolicy
+	(*SetRetentionRequest)(nil),        // 53: broker.admin.SetRetentionRequest
+	(*SetRetentionResponse)(nil),       // 54: broker.admin.SetRetentionResponse
+	(*ListRetentionRequest)(nil),       // 55: broker.admin.ListRetentionRequest
+	(*ListRetentionResponse)(nil),      // 56: broker.admin.ListRetentionResponse
+	(*DeleteRetentionRequest)(nil),     // 57: broker.admin.DeleteRetentionRequest
+	(*DeleteRetentionResponse)(nil),    // 58: broker.admin.DeleteRetentionResponse
+	(*ResumeRetentionRequest)(nil),     // 59: broker.admin.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil),    // 60: broker.admin.ResumeRetentionResponse
+	(*CreateGroupRequest)(nil),         // 61: broker.admin.CreateGroupRequest
+	(*ListGroupsRequest)(nil),          // 62: broker.admin.ListGroupsRequest
+	(*ListGroupsResponse)(nil),         // 63: broker.admin.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),       // 64: broker.admin.DescribeGroupRequest
+	(*UpdateGroupRequest)(nil),         // 65: broker.admin.UpdateGroupRequest
+	(*SeekGroupRequest)(nil),           // 66: broker.admin.SeekGroupRequest
+	(*SubjectId)(nil),                  // 67: broker.admin.SubjectId
+	(*DeleteGroupRequest)(nil),         // 68: broker.admin.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),        // 69: broker.admin.DeleteGroupResponse
+	(*DeadLetter)(nil),                 // 70: broker.admin.DeadLetter
+	(*ListDeadLettersRequest)(nil),     // 71: broker.admin.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),    // 72: broker.admin.ListDeadLettersResponse
+	(*DeadLetterRequest)(nil),          // 73: broker.admin.DeadLetterRequest
+	(*ResendDeadLetterResponse)(nil),   // 74: broker.admin.ResendDeadLetterResponse
+	(*DropDeadLetterResponse)(nil),     // 75: broker.admin.DropDeadLetterResponse
+	(*AccessPolicy)(nil),               // 76: broker.admin.AccessPolicy
+	(*ApiKey)(nil),                     // 77: broker.admin.ApiKey
+	(*Permission)(nil),                 // 78: broker.admin.Permission
+	(*Tenant)(nil),                     // 79: broker.admin.Tenant
+	(*DescribeAccessRequest)(nil),      // 80: broker.admin.DescribeAccessRequest
+	(*ChangeAccessRequest)(nil),        // 81: broker.admin.ChangeAccessRequest
+	(*ChangeAccessResponse)(nil),       // 82: broker.admin.ChangeAccessResponse
+	(*CheckAccessRequest)(nil),         // 83: broker.admin.CheckAccessRequest
+	(*CheckAccessResponse)(nil),        // 84: broker.admin.CheckAccessResponse
+	(*CreateCheckpointRequest)(nil),    // 85: broker.admin.CreateCheckpointRequest
+	(*Checkpoint)(nil),                 // 86: broker.admin.Checkpoint
+	(*CheckpointFile)(nil),             // 87: broker.admin.CheckpointFile
+	(*ReadCheckpointRequest)(nil),      // 88: broker.admin.ReadCheckpointRequest
+	(*ReadCheckpointResponse)(nil),     // 89: broker.admin.ReadCheckpointResponse
+	(*DeleteCheckpointRequest)(nil),    // 90: broker.admin.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil),   // 91: broker.admin.DeleteCheckpointResponse
+	(*ReadLogRequest)(nil),             // 92: broker.admin.ReadLogRequest
+	(*ReadLogResponse)(nil),            // 93: broker.admin.ReadLogResponse
+	(*CommittedEntry)(nil),             // 94: broker.admin.CommittedEntry
+	(*RecordBackupRequest)(nil),        // 95: broker.admin.RecordBackupRequest
+	(*RecordBackupResponse)(nil),       // 96: broker.admin.RecordBackupResponse
+	(*CheckStorageRequest)(nil),        // 97: broker.admin.CheckStorageRequest
+	(*CheckStorageResponse)(nil),       // 98: broker.admin.CheckStorageResponse
+	(*StorageCheck)(nil),               // 99: broker.admin.StorageCheck
+	(*ShardStorage)(nil),               // 100: broker.admin.ShardStorage
+	(*MessageIdRange)(nil),             // 101: broker.admin.MessageIdRange
+	(*DescribeSchemaRequest)(nil),      // 102: broker.admin.DescribeSchemaRequest
+	(*DescribeSchemaResponse)(nil),     // 103: broker.admin.DescribeSchemaResponse
+	(*SkipLostMessagesRequest)(nil),    // 104: broker.admin.SkipLostMessagesRequest
+	(*SkipLostMessagesResponse)(nil),   // 105: broker.admin.SkipLostMessagesResponse
+	nil,                                // 106: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
-	11,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
-	12,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
+	14,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
+	15,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
 	8,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
 	7,   // 3: broker.admin.NodeDescription.conditions:type_name -> broker.admin.NodeCondition
-	9,   // 4: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
-	9,   // 5: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
-	10,  // 6: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
-	1,   // 7: broker.admin.Member.state:type_name -> broker.admin.Member.State
-	2,   // 8: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
-	13,  // 9: broker.admin.Replica.catch_up:type_name -> broker.admin.CatchUp
-	3,   // 10: broker.admin.CatchUp.kind:type_name -> broker.admin.CatchUp.Kind
-	16,  // 11: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
-	19,  // 12: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
-	20,  // 13: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
-	4,   // 14: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
-	22,  // 15: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
-	25,  // 16: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
-	25,  // 17: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	26,  // 18: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
-	25,  // 19: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	36,  // 20: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
-	41,  // 21: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
-	42,  // 22: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
-	45,  // 23: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
-	48,  // 24: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
-	25,  // 25: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
-	49,  // 26: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
-	49,  // 27: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
-	36,  // 28: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	37,  // 29: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
-	38,  // 30: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
-	36,  // 31: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	37,  // 32: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
-	64,  // 33: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	103, // 34: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
-	67,  // 35: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
-	74,  // 36: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
-	75,  // 37: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
-	76,  // 38: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
-	0,   // 39: broker.admin.Permission.actions:type_name -> broker.admin.Action
-	74,  // 40: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
-	75,  // 41: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
-	75,  // 42: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
-	76,  // 43: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
-	0,   // 44: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
-	84,  // 45: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
-	91,  // 46: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
-	96,  // 47: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
-	97,  // 48: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
-	98,  // 49: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
-	98,  // 50: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
-	5,   // 51: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	23,  // 52: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	14,  // 53: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	17,  // 54: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	21,  // 55: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	27,  // 56: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	28,  // 57: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	30,  // 58: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	31,  // 59: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	32,  // 60: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	34,  // 61: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	58,  // 62: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	59,  // 63: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	61,  // 64: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	62,  // 65: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	63,  // 66: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	65,  // 67: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	39,  // 68: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	43,  // 69: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	68,  // 70: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	70,  // 71: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	70,  // 72: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	70,  // 73: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	46,  // 74: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	50,  // 75: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	52,  // 76: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	54,  // 77: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	56,  // 78: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
-	77,  // 79: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	78,  // 80: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	80,  // 81: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	82,  // 82: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
-	85,  // 83: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
-	87,  // 84: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
-	89,  // 85: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
-	92,  // 86: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
-	94,  // 87: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
-	99,  // 88: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
-	101, // 89: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
-	6,   // 90: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	24,  // 91: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	15,  // 92: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	18,  // 93: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	18,  // 94: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	26,  // 95: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	29,  // 96: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	26,  // 97: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	26,  // 98: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	33,  // 99: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	35,  // 100: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	38,  // 101: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	60,  // 102: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	38,  // 103: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	38,  // 104: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	38,  // 105: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	66,  // 106: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	40,  // 107: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	44,  // 108: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	69,  // 109: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	67,  // 110: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	71,  // 111: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	72,  // 112: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	47,  // 113: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	51,  // 114: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	53,  // 115: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	55,  // 116: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	57,  // 117: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
-	73,  // 118: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	79,  // 119: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	81,  // 120: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	83,  // 121: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
-	86,  // 122: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
-	88,  // 123: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
-	90,  // 124: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
-	93,  // 125: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
-	95,  // 126: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
-	100, // 127: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
-	102, // 128: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
-	90,  // [90:129] is the sub-list for method output_type
-	51,  // [51:90] is the sub-list for method input_type
-	51,  // [51:51] is the sub-list for extension type_name
-	51,  // [51:51] is the sub-list for extension extendee
-	0,   // [0:51] is the sub-list for field type_name
+	12,  // 4: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
+	12,  // 5: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
+	11,  // 6: broker.admin.TrafficDescription.total:type_name -> broker.admin.TrafficRate
+	11,  // 7: broker.admin.TrafficDescription.subjects:type_name -> broker.admin.TrafficRate
+	11,  // 8: broker.admin.TrafficDescription.clients:type_name -> broker.admin.TrafficRate
+	11,  // 9: broker.admin.TrafficDescription.throttled_clients:type_name -> broker.admin.TrafficRate
+	13,  // 10: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
+	1,   // 11: broker.admin.Member.state:type_name -> broker.admin.Member.State
+	2,   // 12: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
+	16,  // 13: broker.admin.Replica.catch_up:type_name -> broker.admin.CatchUp
+	3,   // 14: broker.admin.CatchUp.kind:type_name -> broker.admin.CatchUp.Kind
+	19,  // 15: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
+	22,  // 16: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
+	23,  // 17: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
+	4,   // 18: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
+	25,  // 19: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
+	28,  // 20: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
+	28,  // 21: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	29,  // 22: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
+	28,  // 23: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	39,  // 24: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
+	44,  // 25: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
+	45,  // 26: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
+	48,  // 27: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
+	51,  // 28: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
+	28,  // 29: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
+	52,  // 30: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
+	52,  // 31: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
+	39,  // 32: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	40,  // 33: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
+	41,  // 34: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
+	39,  // 35: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	40,  // 36: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
+	67,  // 37: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
+	106, // 38: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	70,  // 39: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
+	77,  // 40: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
+	78,  // 41: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
+	79,  // 42: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
+	0,   // 43: broker.admin.Permission.actions:type_name -> broker.admin.Action
+	77,  // 44: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
+	78,  // 45: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
+	78,  // 46: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
+	79,  // 47: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
+	0,   // 48: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
+	87,  // 49: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
+	94,  // 50: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
+	99,  // 51: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
+	100, // 52: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
+	101, // 53: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
+	101, // 54: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
+	5,   // 55: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	26,  // 56: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	17,  // 57: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	9,   // 58: broker.admin.Admin.DescribeTraffic:input_type -> broker.admin.DescribeTrafficRequest
+	20,  // 59: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	24,  // 60: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	30,  // 61: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	31,  // 62: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	33,  // 63: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	34,  // 64: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	35,  // 65: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	37,  // 66: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	61,  // 67: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	62,  // 68: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	64,  // 69: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	65,  // 70: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	66,  // 71: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	68,  // 72: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	42,  // 73: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	46,  // 74: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	71,  // 75: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	73,  // 76: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	73,  // 77: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	73,  // 78: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	49,  // 79: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	53,  // 80: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	55,  // 81: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	57,  // 82: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	59,  // 83: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
+	80,  // 84: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	81,  // 85: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	83,  // 86: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	85,  // 87: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	88,  // 88: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	90,  // 89: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	92,  // 90: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	95,  // 91: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	97,  // 92: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
+	102, // 93: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
+	104, // 94: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
+	6,   // 95: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	27,  // 96: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	18,  // 97: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	10,  // 98: broker.admin.Admin.DescribeTraffic:output_type -> broker.admin.TrafficDescription
+	21,  // 99: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	21,  // 100: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	29,  // 101: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	32,  // 102: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	29,  // 103: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	29,  // 104: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	36,  // 105: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	38,  // 106: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	41,  // 107: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	63,  // 108: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	41,  // 109: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	41,  // 110: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	41,  // 111: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	69,  // 112: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	43,  // 113: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	47,  // 114: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	72,  // 115: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	70,  // 116: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	74,  // 117: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	75,  // 118: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	50,  // 119: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	54,  // 120: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	56,  // 121: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	58,  // 122: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	60,  // 123: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
+	76,  // 124: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	82,  // 125: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	84,  // 126: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	86,  // 127: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	89,  // 128: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	91,  // 129: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	93,  // 130: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	96,  // 131: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	98,  // 132: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
+	103, // 133: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
+	105, // 134: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
+	95,  // [95:135] is the sub-list for method output_type
+	55,  // [55:95] is the sub-list for method input_type
+	55,  // [55:55] is the sub-list for extension type_name
+	55,  // [55:55] is the sub-list for extension extendee
+	0,   // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -7742,7 +7943,7 @@ func file_raftbroker_admin_proto_init() {
 	if File_raftbroker_admin_proto != nil {
 		return
 	}
-	file_raftbroker_admin_proto_msgTypes[16].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[19].OneofWrappers = []any{
 		(*ChangeClusterRequest_Drain)(nil),
 		(*ChangeClusterRequest_Activate)(nil),
 		(*ChangeClusterRequest_Remove)(nil),
@@ -7753,19 +7954,19 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Replicas)(nil),
 		(*ChangeClusterRequest_AcceptClock)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[20].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[31].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[32].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[23].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[34].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[35].OneofWrappers = []any{
 		(*GroupStart_Earliest)(nil),
 		(*GroupStart_Now)(nil),
 		(*GroupStart_TimeMillis)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[58].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[61].OneofWrappers = []any{
 		(*SeekGroupRequest_Start)(nil),
 		(*SeekGroupRequest_Message)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[71].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[73].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[74].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[76].OneofWrappers = []any{
 		(*ChangeAccessRequest_CreateKey)(nil),
 		(*ChangeAccessRequest_RevokeKey)(nil),
 		(*ChangeAccessRequest_Grant)(nil),
@@ -7779,7 +7980,7 @@ func file_raftbroker_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   99,
+			NumMessages:   102,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	Admin_DescribeNode_FullMethodName       = "/broker.admin.Admin/DescribeNode"
 	Admin_TransferLeadership_FullMethodName = "/broker.admin.Admin/TransferLeadership"
 	Admin_ListSubscriptions_FullMethodName  = "/broker.admin.Admin/ListSubscriptions"
+	Admin_DescribeTraffic_FullMethodName    = "/broker.admin.Admin/DescribeTraffic"
 	Admin_DescribeCluster_FullMethodName    = "/broker.admin.Admin/DescribeCluster"
 	Admin_ChangeCluster_FullMethodName      = "/broker.admin.Admin/ChangeCluster"
 	Admin_CreateSubject_FullMethodName      = "/broker.admin.Admin/CreateSubject"
@@ -73,6 +74,9 @@ type AdminClient interface {
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// Lists the subscriptions on this node, sorted by descending lag.
 	ListSubscriptions(ctx context.Context, in *ListSubscriptionsRequest, opts ...grpc.CallOption) (*ListSubscriptionsResponse, error)
+	// Returns the subjects and clients that have published the most through this node in the last minute, and the clients
+	// that a rate limit has throttled. Add up the responses of all members to see the whole cluster. Since 1.5.
+	DescribeTraffic(ctx context.Context, in *DescribeTrafficRequest, opts ...grpc.CallOption) (*TrafficDescription, error)
 	// Returns this node's view of the cluster map, and the shards with pending replica moves.
 	DescribeCluster(ctx context.Context, in *DescribeClusterRequest, opts ...grpc.CallOption) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and responds as soon as the map is changed. The replicas then
@@ -210,6 +214,16 @@ func (c *adminClient) ListSubscriptions(ctx context.Context, in *ListSubscriptio
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListSubscriptionsResponse)
 	err := c.cc.Invoke(ctx, Admin_ListSubscriptions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) DescribeTraffic(ctx context.Context, in *DescribeTrafficRequest, opts ...grpc.CallOption) (*TrafficDescription, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TrafficDescription)
+	err := c.cc.Invoke(ctx, Admin_DescribeTraffic_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -587,6 +601,9 @@ type AdminServer interface {
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// Lists the subscriptions on this node, sorted by descending lag.
 	ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error)
+	// Returns the subjects and clients that have published the most through this node in the last minute, and the clients
+	// that a rate limit has throttled. Add up the responses of all members to see the whole cluster. Since 1.5.
+	DescribeTraffic(context.Context, *DescribeTrafficRequest) (*TrafficDescription, error)
 	// Returns this node's view of the cluster map, and the shards with pending replica moves.
 	DescribeCluster(context.Context, *DescribeClusterRequest) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and responds as soon as the map is changed. The replicas then
@@ -708,6 +725,9 @@ func (UnimplementedAdminServer) TransferLeadership(context.Context, *TransferLea
 }
 func (UnimplementedAdminServer) ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSubscriptions not implemented")
+}
+func (UnimplementedAdminServer) DescribeTraffic(context.Context, *DescribeTrafficRequest) (*TrafficDescription, error) {
+	return nil, status.Error(codes.Unimplemented, "method DescribeTraffic not implemented")
 }
 func (UnimplementedAdminServer) DescribeCluster(context.Context, *DescribeClusterRequest) (*ClusterDescription, error) {
 	return nil, status.Error(codes.Unimplemented, "method DescribeCluster not implemented")
@@ -888,6 +908,24 @@ func _Admin_ListSubscriptions_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServer).ListSubscriptions(ctx, req.(*ListSubscriptionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_DescribeTraffic_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeTrafficRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).DescribeTraffic(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_DescribeTraffic_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).DescribeTraffic(ctx, req.(*DescribeTrafficRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1558,6 +1596,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListSubscriptions",
 			Handler:    _Admin_ListSubscriptions_Handler,
+		},
+		{
+			MethodName: "DescribeTraffic",
+			Handler:    _Admin_DescribeTraffic_Handler,
 		},
 		{
 			MethodName: "DescribeCluster",

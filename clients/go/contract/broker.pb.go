@@ -8,15 +8,18 @@
 // format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the token
 // '*' matches exactly one token, and '>' as the last token matches one or more tokens.
 //
-// Every error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
+// A failure without ErrorInfo comes from the transport, and its outcome is unknown, whatever its code. Raise the maximum
+// size of received messages to 16 MiB, because gRPC's default is too small for the largest message.
+// A node's error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
 // UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, and RetryInfo if the call can be retried.
 //   INVALID_ARGUMENT    SUBJECT_INVALID, WILDCARD_NOT_ALLOWED, ID_INVALID, EXPIRATION_INVALID, HEADERS_INVALID,
 //                       IDEMPOTENCY_KEY_INVALID, COUNT_INVALID, BATCH_INVALID, START_INVALID, DELAY_INVALID,
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
-//   PERMISSION_DENIED   SUBJECT_RESERVED (a subject that starts with '$')
+//   UNAUTHENTICATED     CREDENTIAL_MISSING, CREDENTIAL_INVALID
+//   PERMISSION_DENIED   NOT_PERMITTED, SUBJECT_RESERVED (a subject that starts with '$')
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
 //   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the ID of the subject's last message), LEASE_LOST,
-//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW
+//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW, PUBLISHER_FENCED
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
@@ -113,7 +116,7 @@ func (x Settlement_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Settlement_Action.Descriptor instead.
 func (Settlement_Action) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25, 0}
 }
 
 // Why a worker is idle. If shards report different reasons, the highest value applies.
@@ -192,7 +195,7 @@ func (x GroupStatus_Idle) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Idle.Descriptor instead.
 func (GroupStatus_Idle) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{31, 0}
 }
 
 // A broker limit that holds back ready messages. If shards report different limits, the highest value applies.
@@ -252,7 +255,7 @@ func (x GroupStatus_Limit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Limit.Descriptor instead.
 func (GroupStatus_Limit) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30, 1}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{31, 1}
 }
 
 type PublishRequest struct {
@@ -285,7 +288,10 @@ type PublishRequest struct {
 	// Publishes several messages atomically: all get consecutive IDs, or none is stored. The result is the last of these
 	// IDs. Leave subject, body and headers empty; the other fields apply to the append as a whole. Requires feature
 	// level 5. Nodes before 1.4 reject an append with SUBJECT_INVALID. Not supported by Broadcast.
-	Append        *Append `protobuf:"bytes,8,opt,name=append,proto3" json:"append,omitempty"`
+	Append *Append `protobuf:"bytes,8,opt,name=append,proto3" json:"append,omitempty"`
+	// Keeps a publish that the client has given up on from being stored after its later publishes. Ignored by Broadcast,
+	// and on a stream; see PublishStreamRequest.publisher.
+	Publisher     *PublisherEpoch `protobuf:"bytes,9,opt,name=publisher,proto3" json:"publisher,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -376,6 +382,72 @@ func (x *PublishRequest) GetAppend() *Append {
 	return nil
 }
 
+func (x *PublishRequest) GetPublisher() *PublisherEpoch {
+	if x != nil {
+		return x.Publisher
+	}
+	return nil
+}
+
+// Fences a publisher's abandoned requests, as a producer epoch does in Kafka. A publish that timed out may still be on
+// its way, for example in a frozen node. After a publish with an unknown outcome, increase the epoch for all further
+// requests. Once a shard has applied a message, it rejects that publisher's messages with a lower epoch, with
+// FAILED_PRECONDITION / PUBLISHER_FENCED. It remembers an epoch for an hour (setting limits.idempotencyWindow). Ignored
+// below feature level 6.
+type PublisherEpoch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A random number that the publisher chooses when it starts. 0 disables fencing.
+	Id uint64 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Starts at 0, for which a shard stores nothing.
+	Epoch         uint32 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PublisherEpoch) Reset() {
+	*x = PublisherEpoch{}
+	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PublisherEpoch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PublisherEpoch) ProtoMessage() {}
+
+func (x *PublisherEpoch) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PublisherEpoch.ProtoReflect.Descriptor instead.
+func (*PublisherEpoch) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PublisherEpoch) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *PublisherEpoch) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
 // Messages that are stored together in one subject. Encoded, an append may have 4 MiB (setting limits.maxBodyBytes).
 // Subscribers and groups receive ordinary messages.
 type Append struct {
@@ -390,7 +462,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	mi := &file_raftbroker_broker_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -402,7 +474,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[1]
+	mi := &file_raftbroker_broker_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -415,7 +487,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{1}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Append) GetSubject() string {
@@ -444,7 +516,7 @@ type AppendMessage struct {
 
 func (x *AppendMessage) Reset() {
 	*x = AppendMessage{}
-	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	mi := &file_raftbroker_broker_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +528,7 @@ func (x *AppendMessage) String() string {
 func (*AppendMessage) ProtoMessage() {}
 
 func (x *AppendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[2]
+	mi := &file_raftbroker_broker_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +541,7 @@ func (x *AppendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
 func (*AppendMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{2}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *AppendMessage) GetBody() []byte {
@@ -501,7 +573,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[3]
+	mi := &file_raftbroker_broker_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +585,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[3]
+	mi := &file_raftbroker_broker_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +598,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{3}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PublishResponse) GetId() int64 {
@@ -552,7 +624,7 @@ type PublishBatchRequest struct {
 
 func (x *PublishBatchRequest) Reset() {
 	*x = PublishBatchRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[4]
+	mi := &file_raftbroker_broker_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +636,7 @@ func (x *PublishBatchRequest) String() string {
 func (*PublishBatchRequest) ProtoMessage() {}
 
 func (x *PublishBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[4]
+	mi := &file_raftbroker_broker_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +649,7 @@ func (x *PublishBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishBatchRequest.ProtoReflect.Descriptor instead.
 func (*PublishBatchRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{4}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PublishBatchRequest) GetMessages() []*PublishRequest {
@@ -597,7 +669,7 @@ type PublishBatchResponse struct {
 
 func (x *PublishBatchResponse) Reset() {
 	*x = PublishBatchResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[5]
+	mi := &file_raftbroker_broker_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -609,7 +681,7 @@ func (x *PublishBatchResponse) String() string {
 func (*PublishBatchResponse) ProtoMessage() {}
 
 func (x *PublishBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[5]
+	mi := &file_raftbroker_broker_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -622,7 +694,7 @@ func (x *PublishBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishBatchResponse.ProtoReflect.Descriptor instead.
 func (*PublishBatchResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{5}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PublishBatchResponse) GetResults() []*PublishResult {
@@ -641,14 +713,18 @@ type PublishStreamRequest struct {
 	ResumedSubjects []string `protobuf:"bytes,2,rep,name=resumed_subjects,json=resumedSubjects,proto3" json:"resumed_subjects,omitempty"`
 	// How long a rate limit may delay these messages before they fail with RATE_LIMITED. With unordered results, the
 	// default is 25 s, of which at most 1 s may be spent behind the stream's earlier messages. Otherwise, it is unlimited.
+	// A frame that cannot pass in time is rejected without waiting. If one message needs more than this time and more
+	// than 30 s, the error is permanent: BATCH_INVALID for an append, otherwise BODY_TOO_LARGE.
 	MaxWaitMillis uint32 `protobuf:"varint,3,opt,name=max_wait_millis,json=maxWaitMillis,proto3" json:"max_wait_millis,omitempty"`
+	// The epoch of all messages on this stream. Only the first frame's value counts, so a new epoch needs a new stream.
+	Publisher     *PublisherEpoch `protobuf:"bytes,4,opt,name=publisher,proto3" json:"publisher,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PublishStreamRequest) Reset() {
 	*x = PublishStreamRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[6]
+	mi := &file_raftbroker_broker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -660,7 +736,7 @@ func (x *PublishStreamRequest) String() string {
 func (*PublishStreamRequest) ProtoMessage() {}
 
 func (x *PublishStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[6]
+	mi := &file_raftbroker_broker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -673,7 +749,7 @@ func (x *PublishStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishStreamRequest.ProtoReflect.Descriptor instead.
 func (*PublishStreamRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{6}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PublishStreamRequest) GetMessages() []*PublishRequest {
@@ -697,6 +773,13 @@ func (x *PublishStreamRequest) GetMaxWaitMillis() uint32 {
 	return 0
 }
 
+func (x *PublishStreamRequest) GetPublisher() *PublisherEpoch {
+	if x != nil {
+		return x.Publisher
+	}
+	return nil
+}
+
 type PublishStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Results of the oldest in-flight messages, in request order, unless they have a sequence.
@@ -713,7 +796,7 @@ type PublishStreamResponse struct {
 
 func (x *PublishStreamResponse) Reset() {
 	*x = PublishStreamResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[7]
+	mi := &file_raftbroker_broker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +808,7 @@ func (x *PublishStreamResponse) String() string {
 func (*PublishStreamResponse) ProtoMessage() {}
 
 func (x *PublishStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[7]
+	mi := &file_raftbroker_broker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +821,7 @@ func (x *PublishStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishStreamResponse.ProtoReflect.Descriptor instead.
 func (*PublishStreamResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{7}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PublishStreamResponse) GetResults() []*PublishResult {
@@ -777,7 +860,7 @@ type PublishResult struct {
 
 func (x *PublishResult) Reset() {
 	*x = PublishResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[8]
+	mi := &file_raftbroker_broker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +872,7 @@ func (x *PublishResult) String() string {
 func (*PublishResult) ProtoMessage() {}
 
 func (x *PublishResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[8]
+	mi := &file_raftbroker_broker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +885,7 @@ func (x *PublishResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResult.ProtoReflect.Descriptor instead.
 func (*PublishResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{8}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PublishResult) GetId() int64 {
@@ -851,14 +934,20 @@ type SubscribeRequest struct {
 	// Ends the stream with status OK once it has caught up; see Progress.caught_up. The stream carries no broadcasts.
 	// It has progress frames regardless of `progress`, each with rollback, catching_up or caught_up. Nodes before 1.4
 	// ignore this field; if `progress` is set, any other progress frame reveals such a node.
-	EndAtHead     bool `protobuf:"varint,8,opt,name=end_at_head,json=endAtHead,proto3" json:"end_at_head,omitempty"`
+	//
+	// A read of one subject never hides a gap. If a message at or after from_id, or after the first message sent, has
+	// expired or was removed, the stream ends with NOT_FOUND / MESSAGE_REMOVED. The metadata "fromId" and "toId" enclose
+	// the missing messages. Patterns, and nodes before 1.5, skip such messages.
+	EndAtHead bool `protobuf:"varint,8,opt,name=end_at_head,json=endAtHead,proto3" json:"end_at_head,omitempty"`
+	// With end_at_head, skips expired and removed messages instead of failing, as a live subscription always does.
+	SkipRemoved   bool `protobuf:"varint,9,opt,name=skip_removed,json=skipRemoved,proto3" json:"skip_removed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[9]
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +959,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[9]
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +972,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{9}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SubscribeRequest) GetSubject() string {
@@ -957,6 +1046,13 @@ func (x *SubscribeRequest) GetEndAtHead() bool {
 	return false
 }
 
+func (x *SubscribeRequest) GetSkipRemoved() bool {
+	if x != nil {
+		return x.SkipRemoved
+	}
+	return false
+}
+
 type isSubscribeRequest_Start interface {
 	isSubscribeRequest_Start()
 }
@@ -1024,7 +1120,7 @@ type MessageResponse struct {
 
 func (x *MessageResponse) Reset() {
 	*x = MessageResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1132,7 @@ func (x *MessageResponse) String() string {
 func (*MessageResponse) ProtoMessage() {}
 
 func (x *MessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1145,7 @@ func (x *MessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageResponse.ProtoReflect.Descriptor instead.
 func (*MessageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MessageResponse) GetBody() []byte {
@@ -1132,7 +1228,8 @@ func (x *MessageResponse) GetPosition() []byte {
 type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The subject's highest ID on this node. All messages up to this ID have been sent on this stream, except messages
-	// that expired or were removed, and reserved IDs. 0 for a pattern.
+	// that expired or were removed, and reserved IDs. 0 for a pattern. At the end of a read, it is the expected_last_id
+	// that describes what was read, even if that was nothing.
 	HeadId int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
 	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages
 	// of the affected subjects, and does not mean that the stream has reached the head. The subscription continues.
@@ -1150,7 +1247,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1259,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1272,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Progress) GetHeadId() int64 {
@@ -1217,7 +1314,7 @@ type Rollback struct {
 
 func (x *Rollback) Reset() {
 	*x = Rollback{}
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1326,7 @@ func (x *Rollback) String() string {
 func (*Rollback) ProtoMessage() {}
 
 func (x *Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1339,7 @@ func (x *Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
 func (*Rollback) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Rollback) GetRecoveryPointMillis() int64 {
@@ -1262,7 +1359,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1371,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1384,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MessageBatch) GetMessages() []*MessageResponse {
@@ -1303,7 +1400,8 @@ type FetchRequest struct {
 	// The ID of the message to fetch. Must be at least 1, or 0 with `last`.
 	Id int64 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Fetches the subject's last message instead. Fails with NOT_FOUND if the subject has no message, or if the last one
-	// has expired or was removed; an earlier message is never returned in its place.
+	// has expired or was removed; an earlier message is never returned in its place. The error's metadata "lastId" is
+	// the expected_last_id with which exactly one writer replaces that absence (since 1.5).
 	Last          bool `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1311,7 +1409,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1421,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1434,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FetchRequest) GetSubject() string {
@@ -1374,7 +1472,7 @@ type BroadcastResponse struct {
 
 func (x *BroadcastResponse) Reset() {
 	*x = BroadcastResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1386,7 +1484,7 @@ func (x *BroadcastResponse) String() string {
 func (*BroadcastResponse) ProtoMessage() {}
 
 func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1399,7 +1497,7 @@ func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BroadcastResponse) GetAck() bool {
@@ -1434,7 +1532,7 @@ type IncIdxRequest struct {
 
 func (x *IncIdxRequest) Reset() {
 	*x = IncIdxRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1544,7 @@ func (x *IncIdxRequest) String() string {
 func (*IncIdxRequest) ProtoMessage() {}
 
 func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1557,7 @@ func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxRequest.ProtoReflect.Descriptor instead.
 func (*IncIdxRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *IncIdxRequest) GetSubject() string {
@@ -1486,7 +1584,7 @@ type IncIdxResponse struct {
 
 func (x *IncIdxResponse) Reset() {
 	*x = IncIdxResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +1596,7 @@ func (x *IncIdxResponse) String() string {
 func (*IncIdxResponse) ProtoMessage() {}
 
 func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +1609,7 @@ func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxResponse.ProtoReflect.Descriptor instead.
 func (*IncIdxResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *IncIdxResponse) GetNewIdx() int64 {
@@ -1550,7 +1648,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1660,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1673,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Worker) GetGroup() string {
@@ -1645,7 +1743,7 @@ type ConsumeRequest struct {
 
 func (x *ConsumeRequest) Reset() {
 	*x = ConsumeRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1755,7 @@ func (x *ConsumeRequest) String() string {
 func (*ConsumeRequest) ProtoMessage() {}
 
 func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1768,7 @@ func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeRequest.ProtoReflect.Descriptor instead.
 func (*ConsumeRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ConsumeRequest) GetWorker() *Worker {
@@ -1725,7 +1823,7 @@ type ConsumeResponse struct {
 
 func (x *ConsumeResponse) Reset() {
 	*x = ConsumeResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1835,7 @@ func (x *ConsumeResponse) String() string {
 func (*ConsumeResponse) ProtoMessage() {}
 
 func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1848,7 @@ func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ConsumeResponse) GetBatches() []*Batch {
@@ -1807,7 +1905,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +1917,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +1930,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Batch) GetMessages() []*LeasedMessage {
@@ -1868,7 +1966,7 @@ type LeasedMessage struct {
 
 func (x *LeasedMessage) Reset() {
 	*x = LeasedMessage{}
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1978,7 @@ func (x *LeasedMessage) String() string {
 func (*LeasedMessage) ProtoMessage() {}
 
 func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +1991,7 @@ func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasedMessage.ProtoReflect.Descriptor instead.
 func (*LeasedMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeasedMessage) GetLease() *Lease {
@@ -1933,7 +2031,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1945,7 +2043,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1958,7 +2056,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Lease) GetSubject() string {
@@ -2006,7 +2104,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2018,7 +2116,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2031,7 +2129,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Settlement) GetLease() *Lease {
@@ -2087,7 +2185,7 @@ type PullRequest struct {
 
 func (x *PullRequest) Reset() {
 	*x = PullRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2197,7 @@ func (x *PullRequest) String() string {
 func (*PullRequest) ProtoMessage() {}
 
 func (x *PullRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2210,7 @@ func (x *PullRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
 func (*PullRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PullRequest) GetGroup() string {
@@ -2163,7 +2261,7 @@ type PullResponse struct {
 
 func (x *PullResponse) Reset() {
 	*x = PullResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2273,7 @@ func (x *PullResponse) String() string {
 func (*PullResponse) ProtoMessage() {}
 
 func (x *PullResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2286,7 @@ func (x *PullResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullResponse.ProtoReflect.Descriptor instead.
 func (*PullResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PullResponse) GetBatches() []*Batch {
@@ -2216,7 +2314,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[27]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2326,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[27]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2339,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{27}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SettleRequest) GetGroup() string {
@@ -2268,7 +2366,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[28]
+	mi := &file_raftbroker_broker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2280,7 +2378,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[28]
+	mi := &file_raftbroker_broker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2293,7 +2391,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SettleResponse) GetResults() []*SettleResult {
@@ -2319,7 +2417,7 @@ type SettleResult struct {
 
 func (x *SettleResult) Reset() {
 	*x = SettleResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[29]
+	mi := &file_raftbroker_broker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2429,7 @@ func (x *SettleResult) String() string {
 func (*SettleResult) ProtoMessage() {}
 
 func (x *SettleResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[29]
+	mi := &file_raftbroker_broker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2442,7 @@ func (x *SettleResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResult.ProtoReflect.Descriptor instead.
 func (*SettleResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{29}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SettleResult) GetToken() uint64 {
@@ -2387,7 +2485,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_raftbroker_broker_proto_msgTypes[30]
+	mi := &file_raftbroker_broker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2497,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[30]
+	mi := &file_raftbroker_broker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2510,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{30}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupStatus) GetIdleBecause() GroupStatus_Idle {
@@ -2461,7 +2559,7 @@ var File_raftbroker_broker_proto protoreflect.FileDescriptor
 
 const file_raftbroker_broker_proto_rawDesc = "" +
 	"\n" +
-	"\x17raftbroker/broker.proto\x12\x06broker\x1a\x17google/rpc/status.proto\"\xae\x03\n" +
+	"\x17raftbroker/broker.proto\x12\x06broker\x1a\x17google/rpc/status.proto\"\xe4\x03\n" +
 	"\x0ePublishRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12,\n" +
@@ -2470,11 +2568,15 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x05 \x01(\tR\x0eidempotencyKey\x12-\n" +
 	"\x10expected_last_id\x18\x06 \x01(\x03H\x00R\x0eexpectedLastId\x88\x01\x01\x120\n" +
 	"\x14deliver_after_millis\x18\a \x01(\x03R\x12deliverAfterMillis\x12&\n" +
-	"\x06append\x18\b \x01(\v2\x0e.broker.AppendR\x06append\x1a:\n" +
+	"\x06append\x18\b \x01(\v2\x0e.broker.AppendR\x06append\x124\n" +
+	"\tpublisher\x18\t \x01(\v2\x16.broker.PublisherEpochR\tpublisher\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
-	"\x11_expected_last_id\"U\n" +
+	"\x11_expected_last_id\"6\n" +
+	"\x0ePublisherEpoch\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\rR\x05epoch\"U\n" +
 	"\x06Append\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x121\n" +
 	"\bmessages\x18\x02 \x03(\v2\x15.broker.AppendMessageR\bmessages\"\x9d\x01\n" +
@@ -2490,11 +2592,12 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\x13PublishBatchRequest\x122\n" +
 	"\bmessages\x18\x01 \x03(\v2\x16.broker.PublishRequestR\bmessages\"G\n" +
 	"\x14PublishBatchResponse\x12/\n" +
-	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\"\x9d\x01\n" +
+	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\"\xd3\x01\n" +
 	"\x14PublishStreamRequest\x122\n" +
 	"\bmessages\x18\x01 \x03(\v2\x16.broker.PublishRequestR\bmessages\x12)\n" +
 	"\x10resumed_subjects\x18\x02 \x03(\tR\x0fresumedSubjects\x12&\n" +
-	"\x0fmax_wait_millis\x18\x03 \x01(\rR\rmaxWaitMillis\"~\n" +
+	"\x0fmax_wait_millis\x18\x03 \x01(\rR\rmaxWaitMillis\x124\n" +
+	"\tpublisher\x18\x04 \x01(\v2\x16.broker.PublisherEpochR\tpublisher\"~\n" +
 	"\x15PublishStreamResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.broker.PublishResultR\aresults\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1c\n" +
@@ -2502,7 +2605,7 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\rPublishResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
-	"\bsequence\x18\x03 \x01(\x03R\bsequence\"\xd6\x02\n" +
+	"\bsequence\x18\x03 \x01(\x03R\bsequence\"\xf9\x02\n" +
 	"\x10SubscribeRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x19\n" +
 	"\afrom_id\x18\x02 \x01(\x03H\x00R\x06fromId\x12*\n" +
@@ -2511,7 +2614,8 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\rfrom_position\x18\x06 \x01(\fH\x00R\ffromPosition\x12\x1a\n" +
 	"\bprogress\x18\x05 \x01(\bR\bprogress\x125\n" +
 	"\x14last_received_millis\x18\a \x01(\x03H\x01R\x12lastReceivedMillis\x88\x01\x01\x12\x1e\n" +
-	"\vend_at_head\x18\b \x01(\bR\tendAtHeadB\a\n" +
+	"\vend_at_head\x18\b \x01(\bR\tendAtHead\x12!\n" +
+	"\fskip_removed\x18\t \x01(\bR\vskipRemovedB\a\n" +
 	"\x05startB\x17\n" +
 	"\x15_last_received_millis\"\xda\x03\n" +
 	"\x0fMessageResponse\x12\x12\n" +
@@ -2664,8 +2768,11 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\aConsume\x12\x16.broker.ConsumeRequest\x1a\x17.broker.ConsumeResponse(\x010\x01\x124\n" +
 	"\aReceive\x12\x0e.broker.Worker\x1a\x17.broker.ConsumeResponse0\x01\x121\n" +
 	"\x04Pull\x12\x13.broker.PullRequest\x1a\x14.broker.PullResponse\x127\n" +
-	"\x06Settle\x12\x15.broker.SettleRequest\x1a\x16.broker.SettleResponseBC\n" +
-	"\x14org.raftbroker.protoB\vBrokerProtoP\x01Z\x1craftbroker.org/broker;brokerb\x06proto3"
+	"\x06Settle\x12\x15.broker.SettleRequest\x1a\x16.broker.SettleResponseB\x86\x01\n" +
+	"\x14org.raftbroker.protoB\vBrokerProtoP\x01Z\x1craftbroker.org/broker;broker\xa2\x02\x03RFB\xaa\x02\n" +
+	"RaftBroker\xca\x02\n" +
+	"RaftBroker\xe2\x02\x13RaftBroker\\Metadata\xea\x02\n" +
+	"RaftBrokerb\x06proto3"
 
 var (
 	file_raftbroker_broker_proto_rawDescOnce sync.Once
@@ -2680,108 +2787,111 @@ func file_raftbroker_broker_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_broker_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_raftbroker_broker_proto_goTypes = []any{
 	(Settlement_Action)(0),        // 0: broker.Settlement.Action
 	(GroupStatus_Idle)(0),         // 1: broker.GroupStatus.Idle
 	(GroupStatus_Limit)(0),        // 2: broker.GroupStatus.Limit
 	(*PublishRequest)(nil),        // 3: broker.PublishRequest
-	(*Append)(nil),                // 4: broker.Append
-	(*AppendMessage)(nil),         // 5: broker.AppendMessage
-	(*PublishResponse)(nil),       // 6: broker.PublishResponse
-	(*PublishBatchRequest)(nil),   // 7: broker.PublishBatchRequest
-	(*PublishBatchResponse)(nil),  // 8: broker.PublishBatchResponse
-	(*PublishStreamRequest)(nil),  // 9: broker.PublishStreamRequest
-	(*PublishStreamResponse)(nil), // 10: broker.PublishStreamResponse
-	(*PublishResult)(nil),         // 11: broker.PublishResult
-	(*SubscribeRequest)(nil),      // 12: broker.SubscribeRequest
-	(*MessageResponse)(nil),       // 13: broker.MessageResponse
-	(*Progress)(nil),              // 14: broker.Progress
-	(*Rollback)(nil),              // 15: broker.Rollback
-	(*MessageBatch)(nil),          // 16: broker.MessageBatch
-	(*FetchRequest)(nil),          // 17: broker.FetchRequest
-	(*BroadcastResponse)(nil),     // 18: broker.BroadcastResponse
-	(*IncIdxRequest)(nil),         // 19: broker.IncIdxRequest
-	(*IncIdxResponse)(nil),        // 20: broker.IncIdxResponse
-	(*Worker)(nil),                // 21: broker.Worker
-	(*ConsumeRequest)(nil),        // 22: broker.ConsumeRequest
-	(*ConsumeResponse)(nil),       // 23: broker.ConsumeResponse
-	(*Batch)(nil),                 // 24: broker.Batch
-	(*LeasedMessage)(nil),         // 25: broker.LeasedMessage
-	(*Lease)(nil),                 // 26: broker.Lease
-	(*Settlement)(nil),            // 27: broker.Settlement
-	(*PullRequest)(nil),           // 28: broker.PullRequest
-	(*PullResponse)(nil),          // 29: broker.PullResponse
-	(*SettleRequest)(nil),         // 30: broker.SettleRequest
-	(*SettleResponse)(nil),        // 31: broker.SettleResponse
-	(*SettleResult)(nil),          // 32: broker.SettleResult
-	(*GroupStatus)(nil),           // 33: broker.GroupStatus
-	nil,                           // 34: broker.PublishRequest.HeadersEntry
-	nil,                           // 35: broker.AppendMessage.HeadersEntry
-	nil,                           // 36: broker.MessageResponse.HeadersEntry
-	(*status.Status)(nil),         // 37: google.rpc.Status
+	(*PublisherEpoch)(nil),        // 4: broker.PublisherEpoch
+	(*Append)(nil),                // 5: broker.Append
+	(*AppendMessage)(nil),         // 6: broker.AppendMessage
+	(*PublishResponse)(nil),       // 7: broker.PublishResponse
+	(*PublishBatchRequest)(nil),   // 8: broker.PublishBatchRequest
+	(*PublishBatchResponse)(nil),  // 9: broker.PublishBatchResponse
+	(*PublishStreamRequest)(nil),  // 10: broker.PublishStreamRequest
+	(*PublishStreamResponse)(nil), // 11: broker.PublishStreamResponse
+	(*PublishResult)(nil),         // 12: broker.PublishResult
+	(*SubscribeRequest)(nil),      // 13: broker.SubscribeRequest
+	(*MessageResponse)(nil),       // 14: broker.MessageResponse
+	(*Progress)(nil),              // 15: broker.Progress
+	(*Rollback)(nil),              // 16: broker.Rollback
+	(*MessageBatch)(nil),          // 17: broker.MessageBatch
+	(*FetchRequest)(nil),          // 18: broker.FetchRequest
+	(*BroadcastResponse)(nil),     // 19: broker.BroadcastResponse
+	(*IncIdxRequest)(nil),         // 20: broker.IncIdxRequest
+	(*IncIdxResponse)(nil),        // 21: broker.IncIdxResponse
+	(*Worker)(nil),                // 22: broker.Worker
+	(*ConsumeRequest)(nil),        // 23: broker.ConsumeRequest
+	(*ConsumeResponse)(nil),       // 24: broker.ConsumeResponse
+	(*Batch)(nil),                 // 25: broker.Batch
+	(*LeasedMessage)(nil),         // 26: broker.LeasedMessage
+	(*Lease)(nil),                 // 27: broker.Lease
+	(*Settlement)(nil),            // 28: broker.Settlement
+	(*PullRequest)(nil),           // 29: broker.PullRequest
+	(*PullResponse)(nil),          // 30: broker.PullResponse
+	(*SettleRequest)(nil),         // 31: broker.SettleRequest
+	(*SettleResponse)(nil),        // 32: broker.SettleResponse
+	(*SettleResult)(nil),          // 33: broker.SettleResult
+	(*GroupStatus)(nil),           // 34: broker.GroupStatus
+	nil,                           // 35: broker.PublishRequest.HeadersEntry
+	nil,                           // 36: broker.AppendMessage.HeadersEntry
+	nil,                           // 37: broker.MessageResponse.HeadersEntry
+	(*status.Status)(nil),         // 38: google.rpc.Status
 }
 var file_raftbroker_broker_proto_depIdxs = []int32{
-	34, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
-	4,  // 1: broker.PublishRequest.append:type_name -> broker.Append
-	5,  // 2: broker.Append.messages:type_name -> broker.AppendMessage
-	35, // 3: broker.AppendMessage.headers:type_name -> broker.AppendMessage.HeadersEntry
-	3,  // 4: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
-	11, // 5: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
-	3,  // 6: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
-	11, // 7: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
-	37, // 8: broker.PublishResult.error:type_name -> google.rpc.Status
-	36, // 9: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
-	14, // 10: broker.MessageResponse.progress:type_name -> broker.Progress
-	15, // 11: broker.Progress.rollback:type_name -> broker.Rollback
-	13, // 12: broker.MessageBatch.messages:type_name -> broker.MessageResponse
-	26, // 13: broker.Worker.held:type_name -> broker.Lease
-	21, // 14: broker.ConsumeRequest.worker:type_name -> broker.Worker
-	27, // 15: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
-	24, // 16: broker.ConsumeResponse.batches:type_name -> broker.Batch
-	32, // 17: broker.ConsumeResponse.results:type_name -> broker.SettleResult
-	33, // 18: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
-	25, // 19: broker.Batch.messages:type_name -> broker.LeasedMessage
-	26, // 20: broker.LeasedMessage.lease:type_name -> broker.Lease
-	13, // 21: broker.LeasedMessage.message:type_name -> broker.MessageResponse
-	26, // 22: broker.Settlement.lease:type_name -> broker.Lease
-	0,  // 23: broker.Settlement.action:type_name -> broker.Settlement.Action
-	24, // 24: broker.PullResponse.batches:type_name -> broker.Batch
-	33, // 25: broker.PullResponse.status:type_name -> broker.GroupStatus
-	27, // 26: broker.SettleRequest.settlements:type_name -> broker.Settlement
-	32, // 27: broker.SettleResponse.results:type_name -> broker.SettleResult
-	37, // 28: broker.SettleResult.error:type_name -> google.rpc.Status
-	1,  // 29: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
-	2,  // 30: broker.GroupStatus.limited_by:type_name -> broker.GroupStatus.Limit
-	3,  // 31: broker.Broker.Publish:input_type -> broker.PublishRequest
-	7,  // 32: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
-	9,  // 33: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
-	12, // 34: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
-	12, // 35: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
-	17, // 36: broker.Broker.Fetch:input_type -> broker.FetchRequest
-	3,  // 37: broker.Broker.Broadcast:input_type -> broker.PublishRequest
-	19, // 38: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
-	22, // 39: broker.Broker.Consume:input_type -> broker.ConsumeRequest
-	21, // 40: broker.Broker.Receive:input_type -> broker.Worker
-	28, // 41: broker.Broker.Pull:input_type -> broker.PullRequest
-	30, // 42: broker.Broker.Settle:input_type -> broker.SettleRequest
-	6,  // 43: broker.Broker.Publish:output_type -> broker.PublishResponse
-	8,  // 44: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
-	10, // 45: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
-	13, // 46: broker.Broker.Subscribe:output_type -> broker.MessageResponse
-	16, // 47: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
-	13, // 48: broker.Broker.Fetch:output_type -> broker.MessageResponse
-	18, // 49: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
-	20, // 50: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
-	23, // 51: broker.Broker.Consume:output_type -> broker.ConsumeResponse
-	23, // 52: broker.Broker.Receive:output_type -> broker.ConsumeResponse
-	29, // 53: broker.Broker.Pull:output_type -> broker.PullResponse
-	31, // 54: broker.Broker.Settle:output_type -> broker.SettleResponse
-	43, // [43:55] is the sub-list for method output_type
-	31, // [31:43] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	35, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
+	5,  // 1: broker.PublishRequest.append:type_name -> broker.Append
+	4,  // 2: broker.PublishRequest.publisher:type_name -> broker.PublisherEpoch
+	6,  // 3: broker.Append.messages:type_name -> broker.AppendMessage
+	36, // 4: broker.AppendMessage.headers:type_name -> broker.AppendMessage.HeadersEntry
+	3,  // 5: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
+	12, // 6: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
+	3,  // 7: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
+	4,  // 8: broker.PublishStreamRequest.publisher:type_name -> broker.PublisherEpoch
+	12, // 9: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
+	38, // 10: broker.PublishResult.error:type_name -> google.rpc.Status
+	37, // 11: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
+	15, // 12: broker.MessageResponse.progress:type_name -> broker.Progress
+	16, // 13: broker.Progress.rollback:type_name -> broker.Rollback
+	14, // 14: broker.MessageBatch.messages:type_name -> broker.MessageResponse
+	27, // 15: broker.Worker.held:type_name -> broker.Lease
+	22, // 16: broker.ConsumeRequest.worker:type_name -> broker.Worker
+	28, // 17: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
+	25, // 18: broker.ConsumeResponse.batches:type_name -> broker.Batch
+	33, // 19: broker.ConsumeResponse.results:type_name -> broker.SettleResult
+	34, // 20: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
+	26, // 21: broker.Batch.messages:type_name -> broker.LeasedMessage
+	27, // 22: broker.LeasedMessage.lease:type_name -> broker.Lease
+	14, // 23: broker.LeasedMessage.message:type_name -> broker.MessageResponse
+	27, // 24: broker.Settlement.lease:type_name -> broker.Lease
+	0,  // 25: broker.Settlement.action:type_name -> broker.Settlement.Action
+	25, // 26: broker.PullResponse.batches:type_name -> broker.Batch
+	34, // 27: broker.PullResponse.status:type_name -> broker.GroupStatus
+	28, // 28: broker.SettleRequest.settlements:type_name -> broker.Settlement
+	33, // 29: broker.SettleResponse.results:type_name -> broker.SettleResult
+	38, // 30: broker.SettleResult.error:type_name -> google.rpc.Status
+	1,  // 31: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
+	2,  // 32: broker.GroupStatus.limited_by:type_name -> broker.GroupStatus.Limit
+	3,  // 33: broker.Broker.Publish:input_type -> broker.PublishRequest
+	8,  // 34: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
+	10, // 35: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
+	13, // 36: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
+	13, // 37: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
+	18, // 38: broker.Broker.Fetch:input_type -> broker.FetchRequest
+	3,  // 39: broker.Broker.Broadcast:input_type -> broker.PublishRequest
+	20, // 40: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
+	23, // 41: broker.Broker.Consume:input_type -> broker.ConsumeRequest
+	22, // 42: broker.Broker.Receive:input_type -> broker.Worker
+	29, // 43: broker.Broker.Pull:input_type -> broker.PullRequest
+	31, // 44: broker.Broker.Settle:input_type -> broker.SettleRequest
+	7,  // 45: broker.Broker.Publish:output_type -> broker.PublishResponse
+	9,  // 46: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
+	11, // 47: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
+	14, // 48: broker.Broker.Subscribe:output_type -> broker.MessageResponse
+	17, // 49: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
+	14, // 50: broker.Broker.Fetch:output_type -> broker.MessageResponse
+	19, // 51: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
+	21, // 52: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
+	24, // 53: broker.Broker.Consume:output_type -> broker.ConsumeResponse
+	24, // 54: broker.Broker.Receive:output_type -> broker.ConsumeResponse
+	30, // 55: broker.Broker.Pull:output_type -> broker.PullResponse
+	32, // 56: broker.Broker.Settle:output_type -> broker.SettleResponse
+	45, // [45:57] is the sub-list for method output_type
+	33, // [33:45] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_broker_proto_init() }
@@ -2790,20 +2900,20 @@ func file_raftbroker_broker_proto_init() {
 		return
 	}
 	file_raftbroker_broker_proto_msgTypes[0].OneofWrappers = []any{}
-	file_raftbroker_broker_proto_msgTypes[9].OneofWrappers = []any{
+	file_raftbroker_broker_proto_msgTypes[10].OneofWrappers = []any{
 		(*SubscribeRequest_FromId)(nil),
 		(*SubscribeRequest_FromTimeMillis)(nil),
 		(*SubscribeRequest_FromEarliest)(nil),
 		(*SubscribeRequest_FromPosition)(nil),
 	}
-	file_raftbroker_broker_proto_msgTypes[19].OneofWrappers = []any{}
+	file_raftbroker_broker_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_broker_proto_rawDesc), len(file_raftbroker_broker_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

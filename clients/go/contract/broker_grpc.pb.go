@@ -8,15 +8,18 @@
 // format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the token
 // '*' matches exactly one token, and '>' as the last token matches one or more tokens.
 //
-// Every error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
+// A failure without ErrorInfo comes from the transport, and its outcome is unknown, whatever its code. Raise the maximum
+// size of received messages to 16 MiB, because gRPC's default is too small for the largest message.
+// A node's error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
 // UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, and RetryInfo if the call can be retried.
 //   INVALID_ARGUMENT    SUBJECT_INVALID, WILDCARD_NOT_ALLOWED, ID_INVALID, EXPIRATION_INVALID, HEADERS_INVALID,
 //                       IDEMPOTENCY_KEY_INVALID, COUNT_INVALID, BATCH_INVALID, START_INVALID, DELAY_INVALID,
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
-//   PERMISSION_DENIED   SUBJECT_RESERVED (a subject that starts with '$')
+//   UNAUTHENTICATED     CREDENTIAL_MISSING, CREDENTIAL_INVALID
+//   PERMISSION_DENIED   NOT_PERMITTED, SUBJECT_RESERVED (a subject that starts with '$')
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
 //   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the ID of the subject's last message), LEASE_LOST,
-//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW
+//                       SETTLED_OUT_OF_ORDER, LEVEL_TOO_LOW, PUBLISHER_FENCED
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
 //   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
@@ -95,7 +98,7 @@ type BrokerClient interface {
 	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
 	// position. With end_at_head, the stream ends once it has caught up.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageResponse], error)
-	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
+	// Advanced: like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageBatch], error)
 	// Reads one message by ID, or the subject's last message. The read is linearizable: it finds every message whose
 	// Publish was acknowledged before the Fetch began, on any node.
@@ -106,14 +109,16 @@ type BrokerClient interface {
 	// Reserves the next `count` IDs of a subject and returns the last of them. A reserved ID has no message: Fetch fails
 	// with NOT_FOUND / ID_RESERVED, and subscribers skip the ID. A retry after UNAVAILABLE may reserve a second range.
 	IncIdx(ctx context.Context, in *IncIdxRequest, opts ...grpc.CallOption) (*IncIdxResponse, error)
+	// Advanced: the protocol of the client libraries. Pull is much simpler to use.
 	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
 	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
 	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or stalls, stop
 	// passing messages to handlers. Then open a stream to another node with the same session and the held leases, and
 	// resend the settlements that are still awaiting a result. A worker that does not reconnect within 10 s loses its
 	// leases. To leave the group, close the request stream: the node releases the worker's remaining messages, sends the
-	// pending results and ends the call.
+	// pending results and ends the call. Since 1.5, the response headers are sent before the first request arrives.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
+	// Advanced: a streaming alternative to Pull.
 	// Receives messages in a server-streaming call, to be settled later with Settle. Suitable for browsers and curl,
 	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
 	// survives the end of the call, node failures and leader elections.
@@ -121,7 +126,8 @@ type BrokerClient interface {
 	// Returns the available messages of a consumer group, to be settled later with Settle. If there are none, waits for
 	// the first message (long polling). Each lease is a visibility timeout, which is stored in the Raft log. When it
 	// expires, the attempt counts and the message is available again at once. An unordered group accepts a late ACK as
-	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt.
+	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt, except for
+	// the largest message of a response that was already being sent.
 	Pull(ctx context.Context, in *PullRequest, opts ...grpc.CallOption) (*PullResponse, error)
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
@@ -323,7 +329,7 @@ type BrokerServer interface {
 	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
 	// position. With end_at_head, the stream ends once it has caught up.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[MessageResponse]) error
-	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
+	// Advanced: like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(*SubscribeRequest, grpc.ServerStreamingServer[MessageBatch]) error
 	// Reads one message by ID, or the subject's last message. The read is linearizable: it finds every message whose
 	// Publish was acknowledged before the Fetch began, on any node.
@@ -334,14 +340,16 @@ type BrokerServer interface {
 	// Reserves the next `count` IDs of a subject and returns the last of them. A reserved ID has no message: Fetch fails
 	// with NOT_FOUND / ID_RESERVED, and subscribers skip the ID. A retry after UNAVAILABLE may reserve a second range.
 	IncIdx(context.Context, *IncIdxRequest) (*IncIdxResponse, error)
+	// Advanced: the protocol of the client libraries. Pull is much simpler to use.
 	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
 	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
 	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or stalls, stop
 	// passing messages to handlers. Then open a stream to another node with the same session and the held leases, and
 	// resend the settlements that are still awaiting a result. A worker that does not reconnect within 10 s loses its
 	// leases. To leave the group, close the request stream: the node releases the worker's remaining messages, sends the
-	// pending results and ends the call.
+	// pending results and ends the call. Since 1.5, the response headers are sent before the first request arrives.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
+	// Advanced: a streaming alternative to Pull.
 	// Receives messages in a server-streaming call, to be settled later with Settle. Suitable for browsers and curl,
 	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
 	// survives the end of the call, node failures and leader elections.
@@ -349,7 +357,8 @@ type BrokerServer interface {
 	// Returns the available messages of a consumer group, to be settled later with Settle. If there are none, waits for
 	// the first message (long polling). Each lease is a visibility timeout, which is stored in the Raft log. When it
 	// expires, the attempt counts and the message is available again at once. An unordered group accepts a late ACK as
-	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt.
+	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt, except for
+	// the largest message of a response that was already being sent.
 	Pull(context.Context, *PullRequest) (*PullResponse, error)
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)

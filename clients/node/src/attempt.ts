@@ -89,11 +89,16 @@ export class Attempt {
   /** Reports and returns a failure. If the caller has aborted the attempt, throws the caller's reason instead. */
   failed(cause: unknown): BrokerError {
     this.caller?.throwIfAborted();
-    const why: unknown = this.signal.reason ?? cause;
-    const failure =
-      why instanceof BrokerError ? why : BrokerError.of(ConnectError.from(why), this.node.address);
+    const failure = this.errorOf(cause);
     this.report(0, failure);
     return failure;
+  }
+
+  errorOf(cause: unknown): BrokerError {
+    const why: unknown = this.signal.reason ?? cause;
+    return why instanceof BrokerError
+      ? why
+      : BrokerError.of(ConnectError.from(why), this.node.address);
   }
 
   end(): void {

@@ -11,7 +11,7 @@ import { Broker, type MessageResponse } from "./contract/broker_pb.js";
 import { BrokerError } from "./errors.js";
 import { type Start, type Cursor, cursorAfter, isBeyond, subscribeRequest } from "./message.js";
 import type { Nodes } from "./nodes.js";
-import type { CallOptions } from "./options.js";
+import type { CallOptions, ReadOptions } from "./options.js";
 import { Retries } from "./retries.js";
 import { HEAD_BEHIND } from "./warnings.js";
 
@@ -60,7 +60,10 @@ export async function call<I extends DescMessage, O extends DescMessage>(
       throw failure;
     }
     isInDoubt ||= method.name === Broker.method.publish.name && failure.mayHaveHappened;
-    await retries.wait(isInDoubt ? failure.inDoubt() : failure, signal);
+    // Another call has advanced the epoch, which the next attempt uses.
+    if (failure.reason !== "PUBLISHER_FENCED") {
+      await retries.wait(isInDoubt ? failure.inDoubt() : failure, signal);
+    }
   }
 }
 
@@ -78,20 +81,22 @@ export async function* pages<Page extends { nextPageToken: string }, Item>(
 }
 
 /**
- * Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. With
- * `endAtHead`, it ends once it has caught up, and fails if no frame arrives within the timeout.
+ * Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. A
+ * read ends once it has caught up, and fails if no frame arrives within the timeout.
  */
 export async function* batches(
   nodes: Nodes,
   subject: string,
   start: Start,
-  endAtHead: boolean,
+  read: ReadOptions | undefined,
   signal: AbortSignal,
 ): AsyncGenerator<MessageResponse[]> {
   let retries = new Retries(nodes);
   let cursor: Cursor = { start };
+  const endAtHead = read !== undefined;
   for (;;) {
-    const request = subscribeRequest(subject, cursor, endAtHead);
+    const skipRemoved = read?.skipRemoved ?? false;
+    const request = { ...subscribeRequest(subject, cursor, endAtHead), skipRemoved };
     const attempt = new Attempt(nodes, nodes.current, Broker.method.subscribeBatches, signal);
     let served = false;
     let failure: BrokerError;

@@ -4,6 +4,7 @@ import type { Handler } from "./delivery.js";
 import { BrokerError } from "./errors.js";
 import {
   type AppendMessage,
+  type Head,
   type Message,
   messageOf,
   numberOf,
@@ -86,19 +87,7 @@ export abstract class CommonClient {
     messages: readonly AppendMessage[],
     options: PublishOptions & CallOptions = {},
   ): Promise<number> {
-    try {
-      return await this.send(this.requests.buildAppend(subject, messages, options), options);
-    } catch (failure) {
-      // Nodes before 1.4 see a request without a subject.
-      if (
-        subject &&
-        failure instanceof BrokerError &&
-        failure.message.includes("SUBJECT_INVALID: subject is empty")
-      ) {
-        throw BrokerError.outdated(failure.node, "append");
-      }
-      throw failure;
-    }
+    return this.send(this.requests.buildAppend(subject, messages, options), options);
   }
 
   /** Resolves to one message. A message is visible on every node once its publish has completed. */
@@ -112,6 +101,23 @@ export abstract class CommonClient {
    * was removed. Like `fetch`, it sees every completed publish.
    */
   async last(subject: string, options: CallOptions = {}): Promise<Message | undefined> {
+    const found = await this.fetchLast(subject, options);
+    return found instanceof BrokerError ? undefined : found;
+  }
+
+  /** Resolves to the last message like `last`, and also to its ID if it is gone. Needs 1.5 nodes. */
+  async head(subject: string, options: CallOptions = {}): Promise<Head> {
+    const found = await this.fetchLast(subject, options);
+    if (!(found instanceof BrokerError)) {
+      return { lastId: found.id, message: found };
+    }
+    if (found.lastId === undefined) {
+      throw BrokerError.outdated(found.node, "head", "1.5");
+    }
+    return { lastId: found.lastId, message: undefined };
+  }
+
+  private async fetchLast(subject: string, options: CallOptions): Promise<Message | BrokerError> {
     try {
       return messageOf(
         await call(this.nodes, Broker.method.fetch, { subject, last: true }, options),
@@ -121,7 +127,7 @@ export abstract class CommonClient {
         throw failure;
       }
       if (NO_MESSAGE.includes(failure.reason)) {
-        return undefined;
+        return failure;
       }
       throw failure.reason === "ID_INVALID" ? BrokerError.outdated(failure.node, "last") : failure;
     }
@@ -167,20 +173,23 @@ export abstract class CommonClient {
     start: Start = "now",
     options: SubscribeOptions = {},
   ): AsyncGenerator<Message, void> {
-    return returnable((returned) => this.messages(subject, start, false, options, returned));
+    return returnable((returned) => this.messages(subject, start, undefined, options, returned));
   }
 
   /**
    * Yields the messages of a subject or pattern like `subscribe`, and ends once it has caught up. By then, it has
    * yielded every message that was acknowledged before the loop began, and it never ends inside an append. It fails if
    * it makes no progress within the timeout.
+   *
+   * A read of one subject fails with MESSAGE_REMOVED if a message after its start has expired or was removed, unless
+   * `skipRemoved` is set.
    */
   read(
     subject: string,
     start: Start = "earliest",
     options: ReadOptions = {},
   ): AsyncGenerator<Message, void> {
-    return returnable((returned) => this.messages(subject, start, true, options, returned));
+    return returnable((returned) => this.messages(subject, start, options, options, returned));
   }
 
   /**
@@ -207,7 +216,7 @@ export abstract class CommonClient {
   private async *messages(
     subject: string,
     start: Start,
-    endAtHead: boolean,
+    read: ReadOptions | undefined,
     {
       signal,
       onProgress,
@@ -218,7 +227,7 @@ export abstract class CommonClient {
   ): AsyncGenerator<Message, void> {
     const ended = signal === undefined ? returned : AbortSignal.any([signal, returned]);
     try {
-      for await (const frames of batches(this.nodes, subject, start, endAtHead, ended)) {
+      for await (const frames of batches(this.nodes, subject, start, read, ended)) {
         for (const frame of frames) {
           ended.throwIfAborted();
           if (frame.progress === undefined) {
@@ -228,6 +237,7 @@ export abstract class CommonClient {
           } else {
             onProgress?.(numberOf(frame.progress.headId));
             if (frame.progress.caughtUp) {
+              read?.onEnd?.(numberOf(frame.progress.headId));
               onCaughtUp?.();
               onCaughtUp = undefined; // the stream of each reconnect catches up again
             }

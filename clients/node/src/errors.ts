@@ -71,11 +71,11 @@ export class BrokerError extends Error {
    * Returns the error for a method that the node is too old for.
    * @internal
    */
-  static outdated(node: string, method: string): BrokerError {
+  static outdated(node: string, method: string, release = "1.4"): BrokerError {
     return this.local(
       node,
       Code.Unimplemented,
-      `${method} needs RaftBroker 1.4; upgrade the nodes`,
+      `${method} needs RaftBroker ${release}; upgrade the nodes`,
     );
   }
 

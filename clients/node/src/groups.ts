@@ -14,7 +14,7 @@ import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
 /**
- * A group's subjects, lease duration and retry settings; see docs/reference/api.md. An omitted setting uses its
+ * A group's subjects, lease duration and retry settings; see docs/reference/admin-api.md. An omitted setting uses its
  * default.
  */
 export type GroupSettings = MessageInitShape<typeof GroupSettingsSchema>;

@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
-import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import type { Interceptor } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
 import { CommonClient } from "./client.js";
+import { Connection, Manager } from "./connection.js";
 import { ConsumeWorker } from "./consume.js";
 import type { PublishRequest } from "./contract/broker_pb.js";
 import type { Handler } from "./delivery.js";
@@ -20,7 +21,7 @@ export { Code } from "@connectrpc/connect";
 export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
 export type { Delivery, Handler } from "./delivery.js";
 export { BrokerError } from "./errors.js";
-export type { AppendMessage, Message, Reach, Start } from "./message.js";
+export type { AppendMessage, Head, Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
 export type {
@@ -110,48 +111,6 @@ const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 // being sent.
 const MEMORY = { maxSessionMemory: 4_096 };
 
-// After a failure, a connection attempt that takes this long is restarted. The last attempt has no limit, so that a
-// slow link still works.
-const STALLED_MILLIS = 1_000;
-const MAX_RESTARTS = 3;
-
-/** A session manager that can restart stalled connection attempts, and handles late session errors. */
-class Sessions extends Http2SessionManager {
-  private restarts = 0;
-
-  /** Resolves when the session is connected. */
-  async open(): Promise<void> {
-    for (let known = this.restarts; (await this.connect()) === "error"; known = this.restarts) {
-      if (known === this.restarts) {
-        throw this.error() ?? new ConnectError("cannot connect", Code.Unavailable);
-      }
-    }
-  }
-
-  /** A load balancer may route a connection to a dead machine, and the next one to a healthy node. */
-  restartIfStalled(): void {
-    setTimeout(() => {
-      if (this.state() === "connecting" && this.restarts < MAX_RESTARTS) {
-        this.restarts++;
-        this.abort(new ConnectError("the connection attempt has stalled", Code.Unavailable));
-        this.restartIfStalled();
-      }
-    }, STALLED_MILLIS).unref();
-  }
-
-  override async request(...request: Parameters<Http2SessionManager["request"]>) {
-    await this.open();
-    const stream = await super.request(...request);
-    // A session may emit an error after it has been closed, and an unhandled error would crash the process.
-    stream.session?.off("error", reportedByCalls).on("error", reportedByCalls);
-    // An idle publish stream must not keep the process alive. Whatever awaits a response has a timer that does.
-    stream.session?.unref();
-    return stream;
-  }
-}
-
-function reportedByCalls(): void {}
-
 /** Adds getters that read the TLS files whenever Node.js uses the options to connect. */
 function readingFiles<Options extends Tls>(options: Options): Options {
   for (const name of ["ca", "cert", "key"] as const) {
@@ -168,28 +127,23 @@ function node(
   interceptors: Interceptor[],
   tls: Tls | undefined,
   lookup = rotatingLookup(),
-  isRenewed = false,
 ): Node {
   if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
     throw new TypeError(`"${address}" is not HOST:PORT; pass each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
-  const session = new Sessions(baseUrl, KEEPALIVE, readingFiles({ ...MEMORY, ...tls, lookup }));
-  if (isRenewed) {
-    session.restartIfStalled();
-  }
+  const connection = new Connection(
+    new URL(baseUrl).origin,
+    () => new Manager(baseUrl, KEEPALIVE, readingFiles({ ...MEMORY, ...tls, lookup })),
+  );
   return {
     address,
-    transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),
-    isConnected() {
-      const state = session.state();
-      if (state === "closed" || state === "error") {
-        void session.connect();
-      }
-      return state === "open" || state === "idle";
+    transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: connection }),
+    isConnected: () => connection.isConnected(),
+    connect: () => connection.ready(),
+    close: () => connection.close(),
+    renewed() {
+      return connection.isConnecting ? this : node(address, interceptors, tls, lookup);
     },
-    connect: () => session.open(),
-    close: () => session.abort(),
-    renewed: () => node(address, interceptors, tls, lookup, true),
   };
 }

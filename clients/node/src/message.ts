@@ -51,6 +51,17 @@ export type Start =
   | { readonly time: Date }
   | { readonly position: Uint8Array };
 
+/** The end of a subject. */
+export interface Head {
+  /**
+   * The ID of the last message, even if that is gone; 0 if there was none. Of several writers that
+   * use it as `expectedLastId`, exactly one succeeds.
+   */
+  readonly lastId: number;
+  /** The last message, unless there is none, or it has expired or was removed. */
+  readonly message: Message | undefined;
+}
+
 export function messageOf(response: MessageResponse): Message {
   return {
     id: numberOf(response.id),

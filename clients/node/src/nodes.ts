@@ -11,7 +11,7 @@ export interface Node {
   /** Connects to the node. Rejects only if requests definitely cannot be sent. */
   connect(): Promise<void>;
   close(): void;
-  /** Returns this node with a new connection, which prefers a different IP address for the host name. */
+  /** Returns this node with a new connection, which prefers a different IP address for the host name. A handshake in progress continues instead. */
   renewed(): Node;
 }
 
@@ -90,9 +90,11 @@ export class Nodes {
     return this.preferred ?? this.current;
   }
 
-  /** Routes publishes to a configured address until it fails. */
-  prefer(address: string): void {
-    this.preferred = this.nodes.find((node) => node.address === address);
+  /** Routes publishes to another node that is connected, or else to the given address. */
+  preferOtherThan(address: string): void {
+    if (!this.nodes.some((node) => node.address !== address && this.follow(node.address))) {
+      this.preferred = this.nodes.find((node) => node.address === address);
+    }
   }
 
   /**

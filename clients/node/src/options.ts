@@ -72,7 +72,12 @@ export interface SubscribeOptions extends CallOptions {
   readonly onRollback?: ((recoveryPoint: Date) => void) | undefined;
 }
 
-export type ReadOptions = Pick<SubscribeOptions, "signal" | "onRollback">;
+export interface ReadOptions extends Pick<SubscribeOptions, "signal" | "onRollback"> {
+  /** Whether to skip expired and removed messages, instead of failing with MESSAGE_REMOVED. */
+  readonly skipRemoved?: boolean | undefined;
+  /** Receives the subject's last ID when the read has caught up, even if it was empty. */
+  readonly onEnd?: ((lastId: number) => void) | undefined;
+}
 
 export interface ConsumeOptions {
   /** The maximum number of concurrent handlers: 1 to 10,000; default 1. */

@@ -125,3 +125,8 @@ export class Requests {
     return { ...request, headers: {}, append };
   }
 }
+
+/** Returns a random ID other than 0. */
+export function randomId(): bigint {
+  return crypto.getRandomValues(new BigUint64Array(1))[0] || 1n;
+}

@@ -8,7 +8,7 @@ import {
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** The retention policy for the subjects that match a pattern; see docs/reference/api.md. */
+/** The retention policy for the subjects that match a pattern; see docs/reference/admin-api.md. */
 export type RetentionPolicy = MessageInitShape<typeof RetentionPolicySchema>;
 
 /** Manages retention policies. */

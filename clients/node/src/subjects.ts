@@ -3,7 +3,7 @@ import { Admin, type SubjectDescription } from "./contract/admin_pb.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** A subject's limits; see docs/reference/api.md. An omitted limit is unchanged; 0 removes a limit. */
+/** A subject's limits; see docs/reference/admin-api.md. An omitted limit is unchanged; 0 removes a limit. */
 export interface SubjectSettings {
   readonly defaultExpirationSeconds?: number;
   readonly maxAgeSeconds?: number;

@@ -14,6 +14,7 @@ import { type Delivery, groupMessageOf, type Handler, settlementOf } from "./del
 import { BrokerError } from "./errors.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { ConsumeOptions } from "./options.js";
+import { randomId } from "./requests.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 import { ALL_STUCK, Warnings } from "./warnings.js";
 
@@ -21,10 +22,6 @@ const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.
 
 /** The maximum reconnect delay while the worker holds leases on unfinished work. */
 const URGENT_PAUSE_MILLIS = 250;
-
-function newSession(): bigint {
-  return crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
-}
 
 /** Delivers a group's messages to a handler over a series of streams. Subclasses send the settlements. */
 export abstract class Worker {
@@ -37,7 +34,7 @@ export abstract class Worker {
   private readonly drainMillis: number;
   /** The error to report once the worker has drained. */
   private failure: Error | undefined;
-  private readonly session = newSession();
+  private readonly session = randomId();
   private reconnects = 0;
   /** Aborts if draining takes too long. */
   private readonly overdue = new AbortController();

@@ -1,18 +1,18 @@
 // Unit tests, which need no broker. They run against the output of `clients/build node`.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http2";
-import { createServer as createTcpServer } from "node:net";
+import { connect as connectTcp, createServer as createTcpServer } from "node:net";
+import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { ConnectError } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { Batches } from "../dist/batches.js";
 import { Settlement_Action as Action, Broker } from "../dist/contract/broker_pb.js";
-import { BrokerError, Client, Code } from "../dist/index.js";
+import { Client, Code } from "../dist/index.js";
 import { isBeyond } from "../dist/message.js";
-import { Outbox } from "../dist/outbox.js";
 import { Requests } from "../dist/requests.js";
 
 const NOBODY = ["127.0.0.1:1"];
@@ -85,54 +85,52 @@ test("a process exits once its unawaited publishes are finished, and fails if th
   await assert.rejects(run(NOBODY[0]), { code: 1, stderr: /UNAVAILABLE/ });
 });
 
-test("restarts a stalled connection attempt after a failure", { timeout: 60_000 }, async (t) => {
-  let stalled;
-  const server = createTcpServer((socket) => {
-    stalled ??= socket.resume();
-    if (socket !== stalled) {
-      socket.resetAndDestroy();
-    }
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { nodes } = new Client([`127.0.0.1:${server.address().port}`], { tls: {} });
-  const node = nodes.current.renewed();
-  t.after(() => {
-    node.close();
-    server.close();
-  });
+// Regression test: each failed call aborted a handshake that took more than a second.
+for (const [first, later] of [
+  [2_500, Infinity],
+  [Infinity, 0],
+]) {
+  test(`attempts race if the first takes ${first} ms, and later ones ${later} ms`, async (t) => {
+    const { address } = (await connect(t, {})).nodes.current;
+    let delay = first;
+    const proxy = createTcpServer({ pauseOnConnect: true }, (socket) => {
+      t.after(() => socket.destroy());
+      if (delay < Infinity) {
+        setTimeout(
+          () => pipeline(socket, connectTcp(+address.split(":")[1], "127.0.0.1"), socket, () => {}),
+          delay,
+        );
+      }
+      delay = later;
+    }).listen(0, "127.0.0.1");
+    await once(proxy, "listening");
+    const client = new Client([`127.0.0.1:${proxy.address().port}`]);
+    t.after(() => client.close().finally(() => proxy.close()));
 
-  await Promise.all([
-    assert.rejects(node.connect(), /ECONNRESET/),
-    assert.rejects(
-      node.transport.unary(Broker.method.fetch, undefined, undefined, {}, {}),
-      /ECONNRESET/,
-    ),
-  ]);
-});
+    const fetched = client.fetch("a", 1);
+    client.nodes.leave(client.nodes.current);
 
-for (const accepted of [false, true]) {
-  test(`a stream's duration counts as backoff unless it was accepted: ${accepted}`, () => {
-    const client = new Client(NOBODY);
-    client.nodes.answered = true;
-    const publisher = Object.assign(client.publisher(), { accepted });
-    const failure = BrokerError.local(NOBODY[0], Code.Unavailable, "");
-
-    assert.equal(publisher.onBroken(failure, performance.now() - 100) > 0, accepted);
+    await assert.rejects(fetched, { code: Code.Unimplemented });
   });
 }
 
-test("limits unfinished publishes", async () => {
-  const client = new Client(NOBODY);
-  const body = new Uint8Array(8 << 20);
+test("closing a client ends a socket that is still connecting", async () => {
+  // The server never accepts, so the kernel drops the handshakes beyond its backlog.
+  const program = `import("${new URL("../dist/index.js", import.meta.url)}").then(async ({ Client }) => {
+    const sockets = [1, 2, 3].map(() => require("net").connect(+process.argv[1], "127.0.0.1").on("error", () => {}));
+    const client = new Client(["127.0.0.1:" + process.argv[1]], { timeoutMillis: 300 });
+    await client.fetch("a", 1).catch(() => client.close());
+    sockets.forEach((socket) => socket.destroy());
+  })`;
+  const server = createTcpServer().listen({ port: 0, host: "127.0.0.1", backlog: 1 });
+  await once(server, "listening");
 
-  const results = await Promise.allSettled(
-    Array.from({ length: 32 }, () => client.publish("a", body)),
-  );
+  const { status } = spawnSync(process.execPath, ["-e", program, `${server.address().port}`], {
+    timeout: 20_000,
+  });
 
-  assert.equal(
-    results.findIndex(({ reason }) => /await earlier/.test(reason)),
-    31,
-  );
+  server.on("connection", (socket) => socket.destroy()).close();
+  assert.equal(status, 0);
 });
 
 test("a drain timeout does not hide the worker's failure", async (t) => {
@@ -210,68 +208,4 @@ test("keys continue their sequence unless the clock jumps", (t) => {
 
   const firstUses = prefixes.map((prefix) => prefixes.indexOf(prefix));
   assert.deepEqual(firstUses, [0, 0, 0, 3, 4]);
-});
-
-/** Starts with a message to b in flight, and two later messages to a, whose retries were rejected. */
-class ScriptedOutbox extends Outbox {
-  constructor({ holdsCalls = false } = {}) {
-    super();
-    this.holdsCalls = holdsCalls;
-    this.retried = ["b", "a", "a"].map((subject) => this.publish(subject)).slice(1);
-    this.answer(BrokerError.local("", Code.Unavailable, ""), 2, 3);
-    this.answer(BrokerError.local("", Code.Unavailable, ""), 4, 5);
-  }
-
-  publish(subject) {
-    return this.add({ subject }, 1, 60_000, () => {});
-  }
-
-  answer(failure, ...sequences) {
-    this.nextFrame(1000);
-    sequences.forEach((sequence) => this.settle({ sequence, id: 1n }, failure, 0));
-  }
-
-  subjectsAfterThrottling() {
-    this.postpone(120_000);
-    this.expire(60_000, "");
-    return [...this.pending].map(({ subject }) => subject);
-  }
-}
-
-test("a failing subject times out behind a throttled message", () => {
-  assert.deepEqual(new ScriptedOutbox().subjectsAfterThrottling(), ["b"]);
-});
-
-// Regression test: the backlog of a subject that had recovered timed out or was shed.
-test("throttling postpones a subject again once it stores a message", () => {
-  const outbox = new ScriptedOutbox();
-
-  outbox.answer(undefined, 6);
-
-  assert.deepEqual(outbox.subjectsAfterThrottling(), ["b", "a"]);
-});
-
-test("a subject fails until its last message is finished", () => {
-  for (const wasIdle of [false, true]) {
-    const outbox = new ScriptedOutbox();
-    outbox.retried.forEach((message) => outbox.finish(message, 0));
-
-    if (wasIdle) {
-      outbox.expire(0, "");
-    }
-    outbox.publish("a");
-    outbox.expire(0, "");
-
-    assert.deepEqual(outbox.subjectsAfterThrottling(), wasIdle ? ["b", "a"] : ["b"]);
-  }
-});
-
-// Regression test: during an outage, every tick scanned all calls, which blocked the event loop.
-test("only the oldest call is checked for a timeout", () => {
-  const outbox = new ScriptedOutbox({ holdsCalls: true });
-  outbox.retried[1].giveUpAt = 0; // only a scan would find it
-
-  outbox.expire(1, "");
-
-  assert.ok(outbox.pending.has(outbox.retried[1]));
 });

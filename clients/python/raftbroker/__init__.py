@@ -19,7 +19,7 @@ from raftbroker.contract.admin_pb2 import (
 from raftbroker.contract.broker_pb2 import GroupStatus
 from raftbroker.delivery import Delivery
 from raftbroker.errors import BrokerError
-from raftbroker.message import AppendMessage, Message, Reach, Start
+from raftbroker.message import AppendMessage, Head, Message, Reach, Start
 from raftbroker.options import ClientOptions, ConsumeOptions, Event, PublishOptions, Tls
 from raftbroker.publisher import Publisher
 from raftbroker.receive import ReceivedMessage
@@ -40,6 +40,7 @@ __all__ = [
     "GroupSettings",
     "GroupStart",
     "GroupStatus",
+    "Head",
     "Message",
     "Position",
     "PublishOptions",

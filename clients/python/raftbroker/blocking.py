@@ -22,7 +22,7 @@ from raftbroker.contract.broker_pb2 import PublishRequest, Settlement
 from raftbroker.delivery import Attempt, Delivery
 from raftbroker.failures import Receipt, preserving
 from raftbroker.groups import Groups
-from raftbroker.message import Listener, Message, Start
+from raftbroker.message import Listener, Message, Read, Start
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
 from raftbroker.receive import Settler, pull
@@ -99,6 +99,7 @@ class BlockingClient(_Wrapper[Client]):
     append = _blocking(Client.append)
     fetch = _blocking(Client.fetch)
     last = _blocking(Client.last)
+    head = _blocking(Client.head)
     broadcast = _blocking(Client.broadcast)
     reserve = _blocking(Client.reserve)
     close = _blocking(Client.close)
@@ -130,18 +131,24 @@ class BlockingClient(_Wrapper[Client]):
     ) -> Generator[Message, None, None]:
         """Yields messages like `Client.subscribe`. To end it from another thread, close the client."""
         listener = Listener(subject, on_rollback, on_progress, on_caught_up)
-        return self._messages(listener, start or Start.now(), end_at_head=False)
+        return self._messages(listener, start or Start.now(), None)
 
     def read(
-        self, subject: str, start: Start | None = None, *, on_rollback: Callable[[datetime], None] | None = None
+        self,
+        subject: str,
+        start: Start | None = None,
+        *,
+        skip_removed: bool = False,
+        on_end: Callable[[int], None] | None = None,
+        on_rollback: Callable[[datetime], None] | None = None,
     ) -> Generator[Message, None, None]:
         """Yields messages until it has caught up, like `Client.read`."""
-        return self._messages(Listener(subject, on_rollback), start or Start.earliest(), end_at_head=True)
+        return self._messages(
+            Listener(subject, on_rollback, on_end=on_end), start or Start.earliest(), Read(skip_removed)
+        )
 
-    def _messages(self, listener: Listener, start: Start, *, end_at_head: bool) -> Generator[Message, None, None]:
-        with closing(
-            _iterate(batches(self._inner._nodes, listener.subject, start, end_at_head=end_at_head))
-        ) as received:
+    def _messages(self, listener: Listener, start: Start, read: Read | None) -> Generator[Message, None, None]:
+        with closing(_iterate(batches(self._inner._nodes, listener.subject, start, read))) as received:
             for frames in received:
                 yield from listener.messages_of(frames)
 
@@ -306,7 +313,7 @@ class BlockingPublisher:
     def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
         """Publishes like `Publisher.publish`. Future callbacks run in order on a publisher thread."""
         self._require_usable()
-        if self._inner._task.done():
+        if self._inner._closed:
             raise RuntimeError("the publisher is closed")
         request = self._inner._requests.build(subject, body, options)
         answer = _Answer(self._callbacks)

@@ -13,7 +13,7 @@ from google.protobuf.message import Message
 from raftbroker.contract import admin_pb2 as admin
 from raftbroker.contract.broker_pb2 import MessageResponse
 from raftbroker.errors import BrokerError
-from raftbroker.message import Start
+from raftbroker.message import Read, Start
 from raftbroker.nodes import Nodes
 from raftbroker.options import Event
 from raftbroker.retries import Retries
@@ -71,11 +71,11 @@ async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page
 
 
 async def batches(
-    nodes: Nodes, subject: str, start: Start, *, end_at_head: bool = False
+    nodes: Nodes, subject: str, start: Start, read: Read | None
 ) -> AsyncGenerator[Sequence[MessageResponse], None]:
-    """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. With
-    `end_at_head`, it ends once it has caught up, and fails if no frame arrives within the timeout."""
-    retries = Retries(nodes)
+    """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. A
+    read ends once it has caught up, and fails if no frame arrives within the timeout."""
+    retries, end_at_head = Retries(nodes), read is not None
 
     def silence() -> float:
         return retries.left if end_at_head else nodes.silence
@@ -85,7 +85,7 @@ async def batches(
         served = False
         seconds = min(retries.allowance(), retries.left)
         try:
-            async with aclosing(node.batches(start.request(subject, end_at_head), seconds, silence)) as received:
+            async with aclosing(node.batches(start.request(subject, read), seconds, silence)) as received:
                 async for frames in received:
                     if not served and start.is_beyond(frames[0]):
                         logging.getLogger("raftbroker").warning("%s: subject=%s", HEAD_BEHIND, subject)

@@ -19,7 +19,7 @@ from raftbroker.failures import preserving
 from raftbroker.fork import require_grpc
 from raftbroker.greenlets import require_native_threads
 from raftbroker.groups import Groups
-from raftbroker.message import AppendMessage, Listener, Message, Reach, Start
+from raftbroker.message import AppendMessage, Head, Listener, Message, Reach, Read, Start
 from raftbroker.nodes import Nodes
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler, require_known
 from raftbroker.publisher import Publisher
@@ -87,7 +87,7 @@ class Client:
             self._closing = True
             async with AsyncExitStack() as publishers:
                 for publisher in self._publishers:
-                    if publisher._task.get_loop() is asyncio.get_running_loop():
+                    if publisher._stream.loop is asyncio.get_running_loop():
                         publishers.push_async_exit(publisher)
         finally:
             await self._nodes.close()
@@ -106,39 +106,31 @@ class Client:
         """Publishes 1 to 1,000 messages atomically, and returns the last of their consecutive IDs. Together, they must
         fit the body size limit. The options apply to the whole append, and `headers` are added to each message. An
         append is retried and ordered like one `publish` call."""
-        try:
-            return await self._publish(self._requests.build_append(subject, messages, options))
-        except BrokerError as failure:
-            # Nodes before 1.4 see a request without a subject.
-            if subject and failure.reason == "SUBJECT_INVALID" and failure.message.startswith("subject is empty"):
-                raise BrokerError._of_outdated_node("append", failure.node) from None
-            raise
+        return await self._publish(self._requests.build_append(subject, messages, options))
 
     async def _publish(self, request: broker.PublishRequest) -> int:
         require_grpc()
         if self._closing or self._nodes.closed:
             raise BrokerError(self._nodes.current.address, grpc.StatusCode.CANCELLED, "the client is closed")
-        if self._publisher is None or self._publisher._task.done():
+        if self._publisher is None or self._publisher._stream.loop is not asyncio.get_running_loop():
             self._publisher = self.publisher()
         return await self._publisher._call(request)
 
     async def _end_idle_stream(self) -> None:
-        if (publisher := self._publisher) and not publisher._outbox.pending:
-            self._publisher = None
-            await publisher.close()
+        if (publisher := self._publisher) and publisher._stream.sender.is_idle:
+            await publisher._stream.end()
 
     def __del__(self) -> None:
         """Ends the publish stream, which would keep the connection of an unclosed client open."""
         if publisher := getattr(self, "_publisher", None):
             with suppress(RuntimeError):  # the loop is closed
-                publisher._task.get_loop().call_soon_threadsafe(publisher._task.cancel)
+                publisher._stream.loop.call_soon_threadsafe(publisher._stream.abort)
 
     def publisher(self) -> Publisher:
         """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
         client."""
-        publisher = Publisher(self._nodes, self._requests)
-        (publishers := self._publishers).add(publisher)
-        publisher._task.add_done_callback(lambda _: publishers.remove(publisher))
+        publisher = Publisher(self._nodes, self._requests, self._publishers.discard)
+        self._publishers.add(publisher)
         return publisher
 
     async def fetch(self, subject: str, id: int) -> Message:
@@ -149,6 +141,19 @@ class Client:
     async def last(self, subject: str) -> Message | None:
         """Returns the subject's last message, or None if it has no message, or if the last message has expired or was
         removed. Like `fetch`, it sees every completed publish."""
+        found = await self._fetch_last(subject)
+        return found if isinstance(found, Message) else None
+
+    async def head(self, subject: str) -> Head:
+        """Returns the last message like `last`, and also its ID if it is gone. Needs 1.5 nodes."""
+        found = await self._fetch_last(subject)
+        if isinstance(found, Message):
+            return Head(found.id, found)
+        if found.last_id is None:
+            raise BrokerError._of_outdated_node("head", found.node, "1.5")
+        return Head(found.last_id, None)
+
+    async def _fetch_last(self, subject: str) -> Message | BrokerError:
         request = broker.FetchRequest(subject=subject, last=True)
         try:
             return Message.of(await call(self._nodes, _BROKER + "Fetch", request, broker.MessageResponse))
@@ -157,7 +162,7 @@ class Client:
                 raise BrokerError._of_outdated_node("last", failure.node) from None
             if failure.reason not in _NO_MESSAGE:
                 raise
-            return None
+            return failure
 
     async def broadcast(self, subject: str, body: bytes | str, *, headers: Mapping[str, str] | None = None) -> Reach:
         """Delivers a message at most once to the current subscribers on all nodes. The message is not stored."""
@@ -199,18 +204,29 @@ class Client:
         `on_progress` receives 0.
         """
         listener = Listener(subject, on_rollback, on_progress, on_caught_up)
-        return self._messages(listener, start or Start.now(), end_at_head=False)
+        return self._messages(listener, start or Start.now(), None)
 
     def read(
-        self, subject: str, start: Start | None = None, *, on_rollback: Callable[[datetime], None] | None = None
+        self,
+        subject: str,
+        start: Start | None = None,
+        *,
+        skip_removed: bool = False,
+        on_end: Callable[[int], None] | None = None,
+        on_rollback: Callable[[datetime], None] | None = None,
     ) -> AsyncGenerator[Message, None]:
         """Yields the messages of a subject or pattern like `subscribe`, by default from the earliest, and ends once it
         has caught up. By then, it has yielded every message that was acknowledged before the loop began, and it never
-        ends inside an append. It fails if it makes no progress within the timeout."""
-        return self._messages(Listener(subject, on_rollback), start or Start.earliest(), end_at_head=True)
+        ends inside an append. It fails if it makes no progress within the timeout.
 
-    async def _messages(self, listener: Listener, start: Start, *, end_at_head: bool) -> AsyncGenerator[Message, None]:
-        async with aclosing(batches(self._nodes, listener.subject, start, end_at_head=end_at_head)) as received:
+        A read of one subject fails with MESSAGE_REMOVED if a message after its start has expired or was removed, unless
+        `skip_removed` is set. At its end, it passes the subject's last ID to `on_end`, even if it was empty."""
+        return self._messages(
+            Listener(subject, on_rollback, on_end=on_end), start or Start.earliest(), Read(skip_removed)
+        )
+
+    async def _messages(self, listener: Listener, start: Start, read: Read | None) -> AsyncGenerator[Message, None]:
+        async with aclosing(batches(self._nodes, listener.subject, start, read)) as received:
             async for frames in received:
                 for message in listener.messages_of(frames):
                     yield message

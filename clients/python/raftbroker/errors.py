@@ -20,7 +20,6 @@ WRITE_FAILED = "Internal error from Core"
 # proxy ended the stream, because its upstream node failed or the stream exceeded its request size limit.
 _BROKEN = re.compile(f"^{WRITE_FAILED}|RST_STREAM|http2 header with status: 413")
 
-_TOKEN_FAILED = "the token provider failed"
 _TOKEN_PAUSE = 0.25
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
@@ -51,7 +50,7 @@ class BrokerError(Exception):
         self.reason = ""
         self.metadata = {}
         self.retry_after = 0.0
-        self._is_in_doubt = False
+        self._is_in_doubt = self._is_token_failure = False
         self._read(Status.FromString(details))
         kind = f"{code.name} {self.reason}".strip()
         super().__init__(f"{node}: {kind}: {message}")
@@ -75,13 +74,13 @@ class BrokerError(Exception):
 
     @classmethod
     def _of_token_provider(cls, cause: Exception, node: str) -> BrokerError:
-        failure = cls(node, grpc.StatusCode.UNAVAILABLE, f"{_TOKEN_FAILED}: {cause}")
-        failure.retry_after = _TOKEN_PAUSE
+        failure = cls(node, grpc.StatusCode.UNAVAILABLE, f"the token provider failed: {cause}")
+        failure.retry_after, failure._is_token_failure = _TOKEN_PAUSE, True
         return failure
 
     @classmethod
-    def _of_outdated_node(cls, method: str, node: str) -> BrokerError:
-        return cls(node, grpc.StatusCode.UNIMPLEMENTED, f"{method} needs RaftBroker 1.4; upgrade the nodes")
+    def _of_outdated_node(cls, method: str, node: str, release: str = "1.4") -> BrokerError:
+        return cls(node, grpc.StatusCode.UNIMPLEMENTED, f"{method} needs RaftBroker {release}; upgrade the nodes")
 
     def _in_doubt(self) -> BrokerError:
         """Returns this error for a message that an earlier attempt may have stored."""
@@ -102,7 +101,7 @@ class BrokerError(Exception):
 
     @property
     def last_id(self) -> int | None:
-        """The ID of the subject's last message if the reason is UNEXPECTED_LAST_ID; otherwise None."""
+        """The ID of the subject's last message after UNEXPECTED_LAST_ID; otherwise None."""
         return int(self.metadata["lastId"]) if "lastId" in self.metadata else None
 
     @property
@@ -113,7 +112,7 @@ class BrokerError(Exception):
     @property
     def is_outage(self) -> bool:
         """Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed."""
-        return self.code in _OUTAGES and not self.message.startswith(_TOKEN_FAILED)
+        return self.code in _OUTAGES and not self._is_token_failure
 
     @property
     def is_transient(self) -> bool:

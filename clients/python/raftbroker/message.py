@@ -56,6 +56,24 @@ class AppendMessage:
     headers: Mapping[str, str]
 
 
+@dataclass(frozen=True, slots=True)
+class Head:
+    """The end of a subject."""
+
+    last_id: int
+    """The ID of the last message, even if that is gone; 0 if there was none. Of several writers that use it as
+    `expected_last_id`, exactly one succeeds."""
+    message: Message | None
+    """The last message; None if there is none, or if it has expired or was removed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Read:
+    """Makes a subscription end once it has caught up."""
+
+    skip_removed: bool
+
+
 @dataclass(slots=True)
 class Listener:
     """The callbacks of one subscription."""
@@ -64,6 +82,7 @@ class Listener:
     on_rollback: Callable[[datetime], None] | None
     on_progress: Callable[[int], None] | None = None
     on_caught_up: Callable[[], None] | None = None
+    on_end: Callable[[int], None] | None = None
 
     def messages_of(self, frames: Sequence[MessageResponse]) -> Iterator[Message]:
         """Yields the messages, and passes the other frames to the callbacks."""
@@ -75,6 +94,8 @@ class Listener:
             else:
                 if self.on_progress:
                     self.on_progress(frame.progress.head_id)
+                if frame.progress.caught_up and self.on_end:
+                    self.on_end(frame.progress.head_id)
                 if frame.progress.caught_up and self.on_caught_up:
                     self.on_caught_up()
                     self.on_caught_up = None  # the stream of each reconnect catches up again
@@ -150,10 +171,10 @@ class Start:
         passed = self._from_id - 1 if self._from_id and self._last_received_millis is not None else 0
         return frame.HasField("progress") and frame.progress.head_id < passed
 
-    def request(self, subject: str, end_at_head: bool) -> SubscribeRequest:
-        request = SubscribeRequest(
-            subject=subject, progress=True, end_at_head=end_at_head, last_received_millis=self._last_received_millis
-        )
+    def request(self, subject: str, read: Read | None) -> SubscribeRequest:
+        request = SubscribeRequest(subject=subject, progress=True, last_received_millis=self._last_received_millis)
+        if read:
+            request.end_at_head, request.skip_removed = True, read.skip_removed
         if self._from_id is not None:
             request.from_id = self._from_id
         elif self._from_time is not None:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import re
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import grpc
 
@@ -34,7 +35,6 @@ _CHANNEL_OPTIONS = [
     # Limit gRPC's backoff between connection attempts. By default it grows to two minutes, during which the client
     # would not use a node that has recovered.
     ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.min_reconnect_backoff_ms", 2_000),
     ("grpc.max_reconnect_backoff_ms", 2_000),
     # Raise gRPC's default limit of 4 MiB above the highest configurable body size limit (8 MiB).
     ("grpc.max_receive_message_length", 16 << 20),
@@ -45,6 +45,15 @@ _CHANNEL_OPTIONS = [
 # Shuffle the resolved addresses, so that new connections do not always pick the same address. gRPC skips unresponsive
 # addresses automatically.
 _ANY_ADDRESS = ("grpc.service_config", '{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}')
+
+_ATTEMPT_INTERVAL, _MAX_ATTEMPTS = 1.0, 5
+"""A slow handshake looks like a frozen node, so further attempts race with it (Happy Eyeballs; RFC 8305)."""
+
+_CONNECT_WAIT = 2.0
+"""How long a call waits for a connection before it tries the next node. The attempts continue."""
+
+_RACE_POLL = 0.25
+_State = grpc.ChannelConnectivity
 
 
 class Node:
@@ -61,6 +70,9 @@ class Node:
         self._pems: list[bytes | None] = []
         self._settings = [*_CHANNEL_OPTIONS, _ANY_ADDRESS] if any_address else _CHANNEL_OPTIONS
         self._channel: grpc.aio.Channel | None = None
+        # The earlier channels that are still connecting, and when the newest began to.
+        self._racing: list[grpc.aio.Channel] = []
+        self._attempted_at: float | None = None
         self._retired = self._closed = False
         self._subscriptions: set[grpc.aio.UnaryStreamCall[SubscribeRequest, MessageBatch]] = set()
 
@@ -69,7 +81,7 @@ class Node:
         if self._closed:
             raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed")
         require_grpc()
-        if self._tls and (self._channel is None or self._channel.get_state() is grpc.ChannelConnectivity.IDLE):
+        if self._tls and (self._channel is None or self._channel.get_state() is _State.IDLE):
             self._reload(self._tls)
         if self._channel is None:
             if self._tls:
@@ -96,14 +108,46 @@ class Node:
 
     def is_connected(self, *, try_to_connect: bool = False) -> bool:
         try:
-            return self.channel.get_state(try_to_connect) is grpc.ChannelConnectivity.READY
+            return self.channel.get_state(try_to_connect) is _State.READY
         except BrokerError:
             return False  # the next call reports it
 
+    @property
+    def is_connecting(self) -> bool:
+        channels = [*self._racing, self._channel] if self._channel else []
+        return any(channel.get_state() is _State.CONNECTING for channel in channels)
+
+    async def ready(self, give_up_at: float = math.inf) -> bool:
+        """Waits until a connection attempt has succeeded, or the newest has failed. Raises TimeoutError."""
+        give_up_at = min(give_up_at, time.monotonic() + _CONNECT_WAIT)
+        while (state := await self._race()) not in (_State.READY, _State.TRANSIENT_FAILURE):
+            if (left := give_up_at - time.monotonic()) <= 0:
+                raise TimeoutError
+            with suppress(TimeoutError):
+                async with asyncio.timeout(min(left, _RACE_POLL)):
+                    await self.channel.wait_for_state_change(state)
+        return state is _State.READY
+
+    async def _race(self) -> grpc.ChannelConnectivity:
+        """Keeps the first channel that has connected, or adds one if that is due. Returns the current one's state."""
+        channels, now = [*self._racing, self.channel], time.monotonic()
+        alive = [channel for channel in channels if channel.get_state() is _State.CONNECTING]
+        if ready := [channel for channel in channels if channel.get_state() is _State.READY]:
+            self._channel, self._racing, self._attempted_at = ready[0], [], None
+        elif self._attempted_at is None:
+            self._attempted_at = now
+        elif now - self._attempted_at >= _ATTEMPT_INTERVAL and 0 < len(alive) < _MAX_ATTEMPTS:
+            self._channel, self._racing, self._attempted_at = None, alive, now
+            self._settings = [*_CHANNEL_OPTIONS, _ANY_ADDRESS]
+        for channel in [each for each in channels if each is not self._channel and each not in self._racing]:
+            await channel.close()
+        return self.channel.get_state(try_to_connect=True)
+
     async def disconnect(self) -> None:
         """Closes the connection and cancels its calls. The next call reconnects."""
-        channel, self._channel = self._channel, None
-        if channel:
+        channels = [*self._racing, self._channel] if self._channel else self._racing
+        self._channel, self._racing, self._attempted_at = None, [], None
+        for channel in channels:
             await channel.close()
 
     async def close(self) -> None:
@@ -151,16 +195,15 @@ class Node:
 
     async def connect(self, seconds: float) -> None:
         with self.attempt():
-            async with asyncio.timeout(seconds):
-                while (state := self.channel.get_state(try_to_connect=True)) is not grpc.ChannelConnectivity.READY:
-                    if state is grpc.ChannelConnectivity.TRANSIENT_FAILURE:
-                        raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "cannot connect")
-                    await self.channel.wait_for_state_change(state)
+            if not await self.ready(time.monotonic() + seconds):
+                raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "cannot connect")
 
     async def ask(self, path: str, request: bytes, seconds: float) -> bytes:
         with self.attempt():
+            give_up_at = time.monotonic() + seconds
+            await self.ready(give_up_at)
             method: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = self.channel.unary_unary(path)
-            return await method(request, timeout=seconds, metadata=self.metadata())
+            return await method(request, timeout=give_up_at - time.monotonic(), metadata=self.metadata())
 
     async def batches(
         self, request: SubscribeRequest, seconds: float, silence: Callable[[], float]
@@ -168,6 +211,7 @@ class Node:
         """Subscribes with a timeout of `seconds`, and yields the node's frames until a BrokerError is raised.
         `silence` returns how many seconds to wait for the next frame."""
         with self.attempt():
+            await self.ready(time.monotonic() + seconds)
             stream = self.broker.SubscribeBatches(request, metadata=self.metadata())
             self._subscriptions.add(stream)
             try:

@@ -55,9 +55,10 @@ class Nodes:
         """The preferred node, which is usually the leader, or else the current node."""
         return self._preferred or self.current
 
-    def prefer(self, address: str) -> None:
-        """Routes publishes to a configured address until it fails."""
-        self._preferred = next(node for node in self._nodes if node.address == address)
+    def prefer_other_than(self, address: str) -> None:
+        """Routes publishes to another node that is connected, or else to the given address."""
+        if not any(self.follow(other) for other in self.addresses if other != address):
+            self._preferred = next(node for node in self._nodes if node.address == address)
 
     def follow(self, address: str) -> bool:
         """Routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores
@@ -88,13 +89,13 @@ class Nodes:
 
     def leave(self, node: Node) -> None:
         """Moves the node to the end of the failover order and replaces its connection. The address may be a proxy or
-        resolve to several nodes, so a new connection may reach a healthy node."""
+        resolve to several nodes, so a new connection may reach a healthy node. A handshake in progress continues."""
         if node not in self._nodes:
             return  # Another call has already replaced the node.
         if node is self._preferred:
             self._preferred = None
         self._nodes.remove(node)
-        if time.monotonic() - node.created >= _SHORTEST_LIFE and not self.closed:
+        if time.monotonic() - node.created >= _SHORTEST_LIFE and not (self.closed or node.is_connecting):
             node.retire()
             node = Node(node.address, self.options, any_address=True)
             self.all.add(node)

@@ -191,6 +191,7 @@ class Worker:
     async def _consume_at(self, node: Node, seconds: float) -> None:
         """Consumes from one node, whose first frame must arrive within `seconds`. Returns when the worker has
         drained."""
+        await node.ready()
         held = self._batches.resume(self.loop.time())
         first = self._batches.next_frame()
         first.worker.CopyFrom(self._self)

@@ -1,12 +1,12 @@
 """Unit tests, which need no broker."""
 
 import asyncio
-import itertools
+import socket
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
 from pathlib import Path
 from types import SimpleNamespace
@@ -17,12 +17,7 @@ import pytest
 from raftbroker import BlockingClient, BrokerError, Client, Delivery, GroupSettings, Start, Tls
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServicer_to_server
-from raftbroker.failures import Receipt
-from raftbroker.node import Node
-from raftbroker.outbox import Outbox, Pending
-from raftbroker.publisher import Publisher
 from raftbroker.requests import Requests
-from raftbroker.retries import FIRST_PAUSE
 
 NOBODY = ["127.0.0.1:1"]
 
@@ -47,11 +42,6 @@ class FakeNode(BrokerServicer):
         token = dict(context.invocation_metadata())["authorization"].removeprefix("Bearer ")
         if token == "unknown":
             context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
-        if token == "accepted-slowly-failing":
-            context.send_initial_metadata([("publish-results", "unordered")])
-        if token.endswith("slowly-failing"):
-            time.sleep(FIRST_PAUSE)
-            context.abort(grpc.StatusCode.UNAVAILABLE, "")
         for request in requests:
             if token in ("revoked", "expired"):
                 yield broker.PublishStreamResponse(results=[{"id": 1}])
@@ -120,28 +110,6 @@ def test_a_failed_write_does_not_hide_that_a_stream_was_rejected(addresses: list
     asyncio.run(publish())
 
 
-@pytest.mark.parametrize(("token", "pauses"), [("slowly-failing", False), ("accepted-slowly-failing", True)])
-def test_duration_of_a_stream_counts_as_backoff_unless_it_was_accepted(
-    addresses: list[str], monkeypatch: pytest.MonkeyPatch, token: str, pauses: bool
-) -> None:
-    tokens, seconds, attempt = [token], [], Publisher._attempt
-
-    async def record(publisher: Publisher, node: Node) -> float:
-        publisher._nodes.answered = True
-        seconds.append(await attempt(publisher, node))
-        tokens.append("valid")
-        return seconds[-1]
-
-    async def publish() -> None:
-        async with Client(addresses, token=lambda: tokens[-1]) as client:
-            await client.publish("orders", "x")
-
-    monkeypatch.setattr(Publisher, "_attempt", record)
-    asyncio.run(publish())
-
-    assert (seconds[0] > 0) == pauses
-
-
 def test_close_returns_after_all_tasks_are_cancelled() -> None:
     async def publish() -> None:
         async with asyncio.timeout(5), Client(NOBODY) as client, client.publisher() as publisher:
@@ -165,15 +133,6 @@ def test_close_reports_failures_of_unawaited_publishes() -> None:
     assert all(task.exception() for task in tasks)
 
 
-def test_limits_unfinished_publishes(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def publish() -> object:
-        async with Client(NOBODY) as client:
-            return (await asyncio.gather(*(client.publish("a", "x") for _ in range(2)), return_exceptions=True))[1]
-
-    monkeypatch.setattr("raftbroker.publisher._BACKLOG_BYTES", 3_000)
-    assert "await earlier publishes" in str(asyncio.run(publish()))
-
-
 @pytest.mark.parametrize(
     "program",
     [
@@ -191,6 +150,13 @@ def test_idle_stream_of_an_unclosed_client_ends_quietly(addresses: list[str], pr
     ended = subprocess.run([sys.executable, "-c", setup + program], capture_output=True, timeout=60, check=False)
 
     assert (ended.returncode, ended.stderr) == (0, b"")
+
+
+def test_unresponsive_addresses_cost_two_seconds_each(addresses: list[str]) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
+        frozen = [f"127.0.0.1:{each.getsockname()[1]}" for each in (first, second)]
+        with BlockingClient([*frozen, *addresses], timeout=8) as client, pytest.raises(BrokerError, match="UNIMPL"):
+            client.fetch("a", 1)
 
 
 def test_close_ends_subscriptions(addresses: list[str]) -> None:
@@ -306,67 +272,3 @@ def test_call_fails_while_a_key_file_is_being_replaced(tmp_path: Path) -> None:
 
         with pytest.raises(BrokerError, match="not a complete PEM file"):
             client.fetch("a", 1)
-
-
-class ScriptedOutbox(Outbox):
-    """Starts with a message to b in flight, and two later messages to a, whose retries were rejected."""
-
-    def __init__(self, *, holds_calls: bool = False) -> None:
-        super().__init__(lambda *_: None)
-        self._receipt = None if holds_calls else Receipt()
-        self._orders = itertools.count()
-        self.retried = [self.publish(subject) for subject in "baa"][1:]
-        for sequences in (2, 3), (4, 5):
-            self.answer(BrokerError("", grpc.StatusCode.UNAVAILABLE, ""), *sequences)
-
-    def publish(self, subject: str) -> Pending:
-        message = Pending(broker.PublishRequest(), subject, next(self._orders), 1, 60, Future(), self._receipt)
-        self.add(message)
-        return message
-
-    def answer(self, failure: BrokerError | None, *sequences: int) -> None:
-        self.next_frame(1)
-        for sequence in sequences:
-            self.settle(broker.PublishResult(sequence=sequence), failure, 0)
-
-    def subjects_after_throttling(self) -> str:
-        self.postpone(120)
-        self.expire(60, "")
-        return "".join(message.subject for message in self.pending)
-
-
-def test_a_failing_subject_times_out_behind_a_throttled_message() -> None:
-    assert ScriptedOutbox().subjects_after_throttling() == "b"
-
-
-def test_throttling_postpones_a_subject_again_once_it_stores_a_message() -> None:
-    """Regression test: the backlog of a subject that had recovered timed out or was shed."""
-    outbox = ScriptedOutbox()
-
-    outbox.answer(None, 6)
-
-    assert outbox.subjects_after_throttling() == "ba"
-
-
-@pytest.mark.parametrize(("was_idle", "subjects"), [(False, "b"), (True, "ba")])
-def test_a_subject_fails_until_its_last_message_is_finished(*, was_idle: bool, subjects: str) -> None:
-    outbox = ScriptedOutbox()
-    for message in outbox.retried:
-        outbox.finish(message, 0)
-
-    if was_idle:
-        outbox.expire(0, "")
-    outbox.publish("a")
-    outbox.expire(0, "")
-
-    assert outbox.subjects_after_throttling() == subjects
-
-
-def test_only_the_oldest_call_is_checked_for_a_timeout() -> None:
-    """Regression test: during an outage, every tick scanned all calls, which blocked the event loop."""
-    outbox = ScriptedOutbox(holds_calls=True)
-    outbox.retried[-1].give_up_at = 0  # only a scan would find it
-
-    outbox.expire(1, "")
-
-    assert outbox.retried[-1] in outbox.pending

@@ -98,43 +98,87 @@ resources:
                         attempts: "%UPSTREAM_REQUEST_ATTEMPT_COUNT%"
               local_reply_config:
                 mappers:
-                  # Envoy responds with 408 if a request stalls, and with 507 if it overflows its buffer while it waits for
-                  # a retry. gRPC clients would receive UNKNOWN, which they do not retry. 503 becomes UNAVAILABLE.
-                  - filter:
-                      or_filter:
-                        filters:
-                          - status_code_filter:
-                              comparison: {op: EQ, value: {default_value: 408, runtime_key: raftbroker.stalled}}
-                          - status_code_filter:
-                              comparison: {op: EQ, value: {default_value: 507, runtime_key: raftbroker.overflowed}}
-                    status_code: 503
-                  # Replaces the transcoder's error with the problem that json-check has found.
+                  # Envoy's own errors are plain text. The first mappers give them the form of a node's errors for JSON clients.
                   - filter:
                       metadata_filter:
                         matcher: {filter: raftbroker, path: [{key: problem}], value: {present_match: true}}
                         match_if_key_not_found: false
                     body_format_override:
-                      json_format: {code: 3, message: "%DYNAMIC_METADATA(raftbroker:problem)%"}
-                  # The other mappers extend the response to rate-limited calls: 429 in HTTP, RESOURCE_EXHAUSTED in gRPC.
-                  # JSON clients: the retry delay, in seconds.
+                      json_format:
+                        code: 3
+                        message: "%DYNAMIC_METADATA(raftbroker:problem)%" # from json-check
+                        details: &malformed
+                          - {"@type": type.googleapis.com/google.rpc.ErrorInfo, domain: raftbroker, reason: MALFORMED_REQUEST}
                   - filter:
                       and_filter:
                         filters:
-                          - status_code_filter: &limited
-                              comparison:
-                                op: EQ
-                                value: {default_value: 429, runtime_key: raftbroker.limited}
-                          - header_filter:
-                              header: {name: content-type, string_match: {prefix: application/json}}
+                          - &json
+                            or_filter:
+                              filters:
+                                - header_filter:
+                                    header: {name: content-type, string_match: {prefix: application/grpc}, invert_match: true, treat_missing_header_as_empty: true}
+                                # The transcoder sets this header when it changes the content type.
+                                - header_filter: {header: {name: x-envoy-original-method, present_match: true}}
+                          - &limited
+                            status_code_filter: {comparison: {op: EQ, value: {default_value: 429, runtime_key: raftbroker.limited}}}
                     body: &advice
                       inline_string: too many calls of this method by this client; try again after a second (docs/operations/envoy.md)
+                    body_format_override:
+                      json_format:
+                        code: 8
+                        message: "%LOCAL_REPLY_BODY%"
+                        details:
+                          - {"@type": type.googleapis.com/google.rpc.ErrorInfo, domain: raftbroker, reason: RATE_LIMITED}
+                          - {"@type": type.googleapis.com/google.rpc.RetryInfo, retryDelay: 1s}
                     headers_to_add:
                       - header: {key: retry-after, value: "1"}
+                  - filter:
+                      and_filter:
+                        filters:
+                          - *json
+                          - status_code_filter: {comparison: {op: EQ, value: {default_value: 404, runtime_key: raftbroker.unknown}}}
+                    body_format_override:
+                      json_format: {code: 12, message: "there is no such method; POST to /broker.Broker/METHOD, as in /broker.Broker/Publish"}
+                  - filter:
+                      and_filter:
+                        filters:
+                          - *json
+                          - status_code_filter: {comparison: {op: EQ, value: {default_value: 413, runtime_key: raftbroker.oversized}}}
+                    body_format_override:
+                      json_format:
+                        code: 8
+                        message: a JSON request may have at most 12 MiB; send less data
+                        details:
+                          - {"@type": type.googleapis.com/google.rpc.ErrorInfo, domain: raftbroker, reason: BODY_TOO_LARGE}
+                  - filter:
+                      and_filter:
+                        filters:
+                          - *json
+                          - or_filter:
+                              filters:
+                                - &stalled
+                                  status_code_filter: {comparison: {op: EQ, value: {default_value: 408, runtime_key: raftbroker.stalled}}}
+                                - status_code_filter: {comparison: {op: GE, value: {default_value: 500, runtime_key: raftbroker.failed}}}
+                    status_code: 503
+                    body_format_override:
+                      json_format: {code: 14, message: "%LOCAL_REPLY_BODY%"}
+                  - filter: *json
+                    body_format_override:
+                      json_format: {code: 3, message: "%LOCAL_REPLY_BODY%", details: *malformed}
+                  # Envoy responds with 408 if a request stalls, and with 507 if it overflows its buffer while it waits for
+                  # a retry. gRPC clients would receive UNKNOWN, which they do not retry. 503 becomes UNAVAILABLE.
+                  - filter:
+                      or_filter:
+                        filters:
+                          - *stalled
+                          - status_code_filter: {comparison: {op: EQ, value: {default_value: 507, runtime_key: raftbroker.overflowed}}}
+                    status_code: 503
+                  # The other mappers turn 429 into RESOURCE_EXHAUSTED, with details.
                   # gRPC-web clients: without this, Envoy would convert 429 to UNAVAILABLE.
                   - filter:
                       and_filter:
                         filters:
-                          - status_code_filter: *limited
+                          - *limited
                           - header_filter:
                               header: {name: x-grpc-web, present_match: true}
                     status_code: 200
@@ -146,7 +190,7 @@ resources:
                       - header: {key: grpc-message, value: too many calls of this method by this client; try again after a second (docs/operations/envoy.md)}
                       - &details
                         header: {key: grpc-status-details-bin, value: "CAgSYXRvbyBtYW55IGNhbGxzIG9mIHRoaXMgbWV0aG9kIGJ5IHRoaXMgY2xpZW50OyB0cnkgYWdhaW4gYWZ0ZXIgYSBzZWNvbmQgKGRvY3Mvb3BlcmF0aW9ucy9lbnZveS5tZCkaRgoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLkVycm9ySW5mbxIaCgxSQVRFX0xJTUlURUQSCnJhZnRicm9rZXIaMAoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLlJldHJ5SW5mbxIECgIIAQ=="}
-                  - filter: {status_code_filter: *limited}
+                  - filter: *limited
                     body: *advice
                     headers_to_add:
                       # The delay in milliseconds for gRPC's built-in retries.
@@ -189,63 +233,170 @@ resources:
                         watched_directory: {path: /etc/envoy}
                     type_urls:
                       - type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
-                # The transcoder ignores unknown fields, so a misspelled "body" would publish an empty message. It also needs
-                # memory for each value. This filter buffers nothing, so the node can reject an unauthenticated call while
-                # it is still being uploaded. Only the json route enables it.
+                # The transcoder ignores unknown fields, so a misspelled "body" would publish an empty message, and it decodes
+                # plain text as if it were Base64. It also needs memory for each value. This filter buffers nothing, so the
+                # node can reject an unauthenticated call while it is still being uploaded. Only the json route enables it.
                 - name: json-check
                   disabled: true
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
                     default_source_code:
                       inline_string: |
-                        -- Describes a JSON object: its fields, and the objects in some of them. Other objects hold headers.
-                        local function object(names, nested)
-                          local known = {}
-                          for name in names:gmatch("%a+") do
-                            known[name] = true
-                            if name ~= "expirationSeconds" then known[name:gsub("%u", "_%0"):lower()] = true end
-                          end
-                          return {names = names, known = known, nested = nested or {}}
-                        end
-                        local MESSAGE = object("subject body headers expirationSeconds idempotencyKey expectedLastId deliverAfterMillis append",
-                                               {append = object("subject messages", {messages = object("body headers")})})
-                        local REQUESTS = {Publish = MESSAGE, Broadcast = MESSAGE, PublishBatch = object("messages", {messages = MESSAGE}),
-                                          PublishStream = object("messages resumedSubjects maxWaitMillis", {messages = MESSAGE})}
+                        -- The transcoder's descriptor set, so that both know the same fields.
+                        local DESCRIPTORS = "/etc/envoy-contract/raftbroker.protoset"
+                        local TYPE_BYTES = 12
                         local MAX_VALUES = 200000
+                        local MAX_TRAILING_BYTES = 8 -- room for a line break, but not for a message
                         local NOT_JSON = '!"!"!' -- invalid both inside and outside a string
 
-                        -- Returns a function that takes consecutive chunks, and returns the first problem. The transcoder checks the syntax.
-                        local function scanner(request)
-                          -- expected[depth] describes the objects at that depth of the current field.
-                          local expected, key, values, depth, at, in_string = {request}, "", 0, 0, 1, false
-                          return function(json)
-                            while at <= #json do
-                              local found = json:find(in_string and '["\\]' or "[\"'{}:,]", at) or #json + 1
-                              local char = json:sub(found, found)
-                              if in_string and #key < 64 then key = key .. json:sub(at, math.min(found - 1, at + 63)) end
-                              at = found + #char
-                              if char == "\\" then key, at = "?", at + 1
-                              elseif char == '"' then key, in_string = in_string and key or "", not in_string
-                              elseif char == "'" then return "JSON strings need double quotes"
-                              elseif char == "{" then key, depth = "", depth + 1
-                              elseif char == "}" then depth = depth - 1
-                              elseif char == "," then key, values = "", values + 1
-                              elseif char == ":" and expected[depth] and not expected[depth].known[key] then
-                                return "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. expected[depth].names
-                              elseif char == ":" then expected[depth + 1] = expected[depth] and expected[depth].nested[key]
-                              end
-                              if values > MAX_VALUES then
-                                return "the request has more than " .. MAX_VALUES .. " values; send smaller requests"
-                              end
+                        -- Decodes a descriptor, which has only varints and strings. Returns a list of values per field number.
+                        local function decode(bytes)
+                          local fields, at = setmetatable({}, {__index = function() return {} end}), 1
+                          local function varint()
+                            local byte = bytes:byte(at)
+                            at = at + 1
+                            return byte < 128 and byte or byte - 128 + 128 * varint()
+                          end
+                          while at <= #bytes do
+                            local tag, value = varint(), varint()
+                            if tag % 8 == 2 then value, at = bytes:sub(at, at + value - 1), at + value end
+                            local number = math.floor(tag / 8)
+                            fields[number] = fields[number]
+                            table.insert(fields[number], value)
+                          end
+                          return fields
+                        end
+
+                        -- The message types by name, and the request types by path. The numbers are those of descriptor.proto.
+                        -- A map's entry type is nested, and so stays unknown: any key is allowed.
+                        local types, requests = {}, {}
+                        for _, encoded in ipairs(decode(assert(io.open(DESCRIPTORS, "rb")):read("*a"))[1]) do
+                          local file = decode(encoded)
+                          for _, encoded in ipairs(file[4]) do
+                            local message, fields, names = decode(encoded), {}, {}
+                            for _, encoded in ipairs(message[2]) do
+                              local field = decode(encoded)
+                              local name = field[10][1]
+                              fields[name] = {name = name, is_bytes = field[5][1] == TYPE_BYTES, type = field[6][1]}
+                              fields[field[1][1]] = fields[name]
+                              table.insert(names, name)
                             end
-                            at = at - #json
+                            types["." .. file[2][1] .. "." .. message[1][1]] = {fields = fields, names = table.concat(names, " ")}
+                          end
+                          for _, encoded in ipairs(file[6]) do
+                            local service = decode(encoded)
+                            for _, encoded in ipairs(service[2]) do
+                              local method = decode(encoded)
+                              requests["/" .. file[2][1] .. "." .. service[1][1] .. "/" .. method[1][1]] =
+                                {type = types[method[2][1]], is_stream = method[5][1] == 1}
+                            end
+                          end
+                        end
+
+                        local function publishes(type)
+                          for _, field in pairs(type and type.fields or {}) do
+                            if publishes(types[field.type]) then return true end
+                          end
+                          return type == types[".broker.PublishRequest"]
+                        end
+
+                        -- Checks a string for canonical Base64 (RFC 4648, sections 3.5 and 4), piece by piece.
+                        local function base64_check()
+                          local length, tail, is_valid = 0, "", true
+                          local function add(piece)
+                            -- Many encoders escape these three characters.
+                            if piece:find("\\", 1, true) then
+                              piece = piece:gsub("\\/", "/"):gsub("\\u002[fF]", "/"):gsub("\\u002[bB]", "+"):gsub("\\u003[dD]", "=")
+                            end
+                            is_valid = is_valid and piece:find(tail:find("=$") and "^=*$" or "^[A-Za-z0-9+/]*=*$")
+                            length, tail = length + #piece, (tail .. piece:sub(-4)):sub(-4)
+                          end
+                          local function passes()
+                            return is_valid and length % 4 == 0 and
+                              (not tail:find("=") or tail:find("^.[AQgw]==$") or tail:find("^..[AEIMQUYcgkosw048]=$"))
+                          end
+                          return {add = add, passes = passes}
+                        end
+
+                        -- Returns a function that takes consecutive chunks and the number of bytes still to come, and returns the first problem.
+                        -- The transcoder checks the rest of the syntax.
+                        local function scanner(request)
+                          local is_strict = publishes(request.type)
+                          -- expected[depth] is the type of the objects at that depth of the current field.
+                          local expected, depth, values, seen = {request.type}, 0, 0, {}
+                          local key, in_string, field, base64, rest, is_complete = "", false, nil, nil, "", false
+
+                          local function on_quote()
+                            in_string = not in_string
+                            if in_string then
+                              key, base64 = "", field and field.is_bytes and base64_check()
+                            elseif base64 and not base64.passes() then
+                              return "'" .. field.name .. "' is not Base64 with padding and without line breaks; " ..
+                                "encode text first, as in: printf %s 'hello world' | base64 -w0"
+                            end
+                          end
+                          local function on_key()
+                            local type = expected[depth]
+                            field = type and type.fields[key]
+                            expected[depth + 1] = field and types[field.type]
+                            if not (is_strict and type) then return end
+                            if not field then return "unknown field '" .. key:gsub("[^%w_-]", "?") .. "'; use one of: " .. type.names end
+                            if seen[depth][field] then return "the field '" .. field.name .. "' occurs twice; send it once" end
+                            seen[depth][field] = true
+                          end
+                          local function on_token(token)
+                            if token == '"' then return on_quote()
+                            elseif in_string then
+                              key = "?"
+                              return not token:find('^\\["\\/bfnrtu]') and "a string has an invalid escape; write a backslash as \\\\"
+                            elseif token == ":" then return on_key()
+                            elseif token == "'" then return "JSON strings need double quotes"
+                            elseif token == "n" then return is_strict and not field and "a list element or a header is null; omit it"
+                            elseif token == "{" then
+                              depth = depth + 1
+                              seen[depth] = expected[depth] and {}
+                            elseif token == "}" then
+                              depth = depth - 1
+                              is_complete = depth == 0 and not request.is_stream
+                            elseif token == "," then values = values + 1
+                            elseif field and field.is_bytes then return "'" .. field.name .. "' must be a string"
+                            end
+                            key, field = "", nil
+                            if values > MAX_VALUES then return "the request has more than " .. MAX_VALUES .. " values; send smaller requests" end
+                          end
+
+                          return function(chunk, remaining)
+                            local json, at = rest .. chunk, 1
+                            rest = ""
+                            while not is_complete do
+                              local found
+                              if in_string and base64 then -- in one piece, up to the quote or to an incomplete escape
+                                local last = json:sub(-5)
+                                found = json:find('"', at, true) or #json - #last + (last:find("\\u?%x?%x?%x?$") or #last + 1)
+                                base64.add(json:sub(at, found - 1))
+                                if json:sub(found, found) ~= '"' then rest = json:sub(found) return end
+                              else
+                                found = json:find(in_string and '["\\]' or "[\"'{}:,%[n]", at) or #json + 1
+                                if in_string and #key < 64 then key = key .. json:sub(at, math.min(found - 1, at + 63)) end
+                              end
+                              at = found + (json:sub(found, found) == "\\" and 2 or 1)
+                              if at > #json + 1 then rest = json:sub(found) return end
+                              local problem = on_token(json:sub(found, at - 1))
+                              if problem then return problem end
+                            end
+                            -- The transcoder ignores the chunks after the end of a request, so this is the last chance to reject them.
+                            if json:find("%S", at) or remaining > MAX_TRAILING_BYTES then
+                              return "the request continues after its first object; send one, without trailing spaces, or use PublishBatch"
+                            end
                           end
                         end
 
                         function envoy_on_request(call)
-                          local scan, problem = scanner(REQUESTS[call:headers():get(":path"):match("%a*$")]), nil
+                          local scan, problem = scanner(requests[call:headers():get(":path")] or {}), nil
+                          local remaining = tonumber(call:headers():get("content-length")) or 0
                           for chunk in call:bodyChunks() do
-                            problem = problem or scan(chunk:getBytes(0, chunk:length()))
+                            remaining = remaining - chunk:length()
+                            problem = problem or scan(chunk:getBytes(0, chunk:length()), remaining)
                             -- A script cannot respond once the headers have passed, so make the transcoder respond.
                             if problem then
                               call:streamInfo():dynamicMetadata():set("raftbroker", "problem", problem)

@@ -97,6 +97,8 @@ static_resources:
         typed_config:
           "@type": type.googleapis.com/envoy.extensions.clusters.dns.v3.DnsCluster
           dns_refresh_rate: 5s
+          # Both IPv4 and IPv6. The health checks exclude the addresses that do not work.
+          dns_lookup_family: ALL
           # Each address is a separate node.
           all_addresses_in_single_endpoint: false
       connect_timeout: 1s

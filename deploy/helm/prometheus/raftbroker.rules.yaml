@@ -145,6 +145,15 @@ groups:
           summary: Shards of {{ $labels.job }} are under-replicated
           description: A shard has fewer replicas in service than the replication factor.
           runbook: docs/operations/runbooks/replication.md#shard-under-replicated
+      - alert: RaftBrokerDiskSlow
+        expr: max_over_time(broker_condition{type="SLOW_DISK"}[2m]) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The disk of {{ $labels.instance }} is much slower than its peers'
+          description: Publishes are slow if this node leads, or as soon as another node is down.
+          runbook: docs/operations/runbooks/storage.md#slow-or-stalled-disk
       - alert: RaftBrokerTargetsMissing
         expr: job_state:broker_members:max{state="up"} > on (namespace, job) job:up:count
         for: 15m

@@ -21,7 +21,9 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{/* The sidecar's configuration files by name. */}}
 {{- define "raftbroker.envoyFiles" -}}
 {{- range list "certificate" "client-certificates" "clients" "global-limits" "limits" "node-certificates" "proxy-certificate" "publish-rate" "sidecar" }}
-{{ . }}.yaml: {{ include "raftbroker.file" (list $ (printf "envoy/%s.yaml" .)) | toJson }}
+{{- $text := include "raftbroker.file" (list $ (printf "envoy/%s.yaml" .)) }}
+{{- if $.Values.ipv6 }}{{ $text = replace "address: 0.0.0.0," `address: "::", ipv4_compat: true,` $text }}{{ end }}
+{{ . }}.yaml: {{ toJson $text }}
 {{- end }}
 {{- end }}
 

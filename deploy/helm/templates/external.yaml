@@ -12,6 +12,9 @@ metadata:
   annotations: {{ toJson .annotations }}
 spec:
   type: {{ .type }}
+  {{- if $.Values.ipv6 }}
+  ipFamilyPolicy: PreferDualStack
+  {{- end }}
   # Preserves client source addresses, which Envoy's rate limits and the policy below rely on.
   externalTrafficPolicy: Local
   {{- if eq .type "LoadBalancer" }}

@@ -27,7 +27,7 @@ metadata:
     # The label that the Grafana chart's sidecar looks for.
     grafana_dashboard: "1"
 data:
-  {{- range list "clients" "cluster" "groups" "jvm" "shards" }}
+  {{- range list "clients" "cluster" "groups" "health" "jvm" "shards" }}
   raftbroker-{{ . }}.json: {{ include "raftbroker.file" (list $ (printf "grafana/%s.json" .)) | fromJson | toJson | quote }}
   {{- end }}
 {{- end }}

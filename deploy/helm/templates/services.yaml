@@ -7,6 +7,9 @@ metadata:
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
+  {{- if .Values.ipv6 }}
+  ipFamilyPolicy: PreferDualStack
+  {{- end }}
   selector:
     {{- include "raftbroker.labels" . | nindent 4 }}
   ports:

@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/envoy: 774c79b452de0933e8d7f4f7ecf78111136a065aa4703a383db426a14e22cbae
+        checksum/envoy: decfcd01c741ec6d9537b79d1eab42c7bb1ae3b900a9c0e9b0d73fc1f635656f
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:

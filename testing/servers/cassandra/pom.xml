@@ -49,6 +49,7 @@
         <version>3.9.0</version>
         <executions>
           <execution>
+            <?m2e ignore?>
             <id>lib</id>
             <goals>
               <goal>copy-dependencies</goal>

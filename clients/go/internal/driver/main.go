@@ -135,6 +135,13 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 			return "none", err
 		}
 		return fmt.Sprint(message.ID, " ", string(message.Body)), err
+	case "head":
+		head, err := d.client.Head(d.ctx, subject)
+		return fmt.Sprint(head.LastID), err
+	case "skim":
+		var end int64
+		ids, err := d.read(subject, 1, raftbroker.SkipRemoved(), raftbroker.OnEnd(func(id int64) { end = id }))
+		return strings.TrimPrefix(fmt.Sprint(ids, ",end ", end), ","), err
 	case "conditional":
 		return d.conditional(subject, raftbroker.WithExpectedLastID(number(rest[0])), raftbroker.WithDeliverAfter(millis(rest[1])))
 	case "resume":
@@ -284,13 +291,13 @@ func (d *driver) mix(subject string, rounds, size int) (id int64, err error) {
 	return id, err
 }
 
-func (d *driver) read(subject string, from int64) (string, error) {
+func (d *driver) read(subject string, from int64, options ...raftbroker.SubscribeOption) (string, error) {
 	start := raftbroker.FromEarliest()
 	if from > 0 {
 		start = raftbroker.FromID(from)
 	}
 	var ids []string
-	for message, err := range d.client.Read(d.ctx, subject, start) {
+	for message, err := range d.client.Read(d.ctx, subject, start, options...) {
 		if err != nil {
 			return "", err
 		}

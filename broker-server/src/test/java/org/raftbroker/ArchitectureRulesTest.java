@@ -43,6 +43,8 @@ final class ArchitectureRulesTest {
     wrong("dependenciesAreListed", "config", "org.slf4j.Logger log;");
     wrong("dependenciesAreListed", "raft", "org.raftbroker.storage.rocksdb.RocksStores stores;");
     wrong("dependenciesAreListed", "server.grpc.admin", "org.raftbroker.raft.command.Entry entry;");
+    wrong("dependenciesAreListed", "raft.write", "org.raftbroker.raft.ReplicatedShard owner;");
+    wrong("dependenciesAreListed", "raft.read", "org.raftbroker.raft.write.ShardWriter writer;");
     wrong("packagesAreListed", "util", "");
     wrong("librariesStayBehindTheirAdapters", "server", "org.rocksdb.RocksDB db;");
     wrong("librariesStayBehindTheirAdapters", "raft", "java.sql.Connection connection;");
@@ -78,6 +80,8 @@ final class ArchitectureRulesTest {
         "int nodes() { return org.raftbroker.server.Wrong0.nodes; }");
     wrong("noCycles", "storage", "Object next() { return new org.raftbroker.message.Wrong1(); }");
     wrong("noCycles", "message", "Object next() { return new org.raftbroker.storage.Wrong0(); }");
+    wrong("shardPartsDoNotKnowTheirOwners", "raft.read", "Wrong1 part;");
+    wrong("shardPartsDoNotKnowTheirOwners", "raft.read", "Wrong0 owner;");
     wrong("everyPackageIsNullMarked", "unmarked", "");
   }
 

@@ -17,6 +17,8 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -173,6 +175,9 @@ final class ArchitectureTest {
           .resideInAnyPackage(
               ours("engine.."),
               ours("raft"),
+              ours("raft.consensus"),
+              ours("raft.read"),
+              ours("raft.write"),
               ours("raft.apply"),
               ours("raft.command"),
               ours("raft.legacy"),
@@ -243,6 +248,13 @@ final class ArchitectureTest {
   static final ArchRule noCycles =
       slices().matching("org.raftbroker.(**)").should().beFreeOfCycles();
 
+  /**
+   * A part of a shard receives what it needs, so it never refers back to the class that owns it.
+   */
+  @ArchTest
+  static final ArchRule shardPartsDoNotKnowTheirOwners =
+      slices().assignedFrom(new ShardParts()).should().beFreeOfCycles();
+
   @ArchTest
   static final ArchRule everyPackageIsNullMarked =
       classes()
@@ -251,6 +263,21 @@ final class ArchitectureTest {
           .and()
           .resideOutsideOfPackage("org.raftbroker.proto..")
           .should(beInANullMarkedPackage());
+
+  /** Makes a slice of each top-level class in a shard's packages. */
+  private static final class ShardParts implements SliceAssignment {
+    @Override
+    public SliceIdentifier getIdentifierOf(JavaClass type) {
+      return type.getPackageName().matches("org\\.raftbroker\\.raft(\\.(consensus|read|write))?")
+          ? SliceIdentifier.of(type.getName().replaceFirst("\\$.*", ""))
+          : SliceIdentifier.ignore();
+    }
+
+    @Override
+    public String getDescription() {
+      return "the parts of a shard";
+    }
+  }
 
   /** Excludes tests, including the test fixtures of other modules. */
   static final class WithoutTests implements ImportOption {

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -19,6 +20,7 @@ import org.raftbroker.cli.backup.BackupCommand;
 import org.raftbroker.cli.bench.BenchCommand;
 import org.raftbroker.cli.cluster.ClusterCommand;
 import org.raftbroker.cli.cluster.StorageCommand;
+import org.raftbroker.cli.cluster.TopCommand;
 import org.raftbroker.cli.dev.DevCommand;
 import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.cli.framework.DurationConverter;
@@ -95,6 +97,7 @@ public final class Brokerctl extends CommandContext {
           GroupsCommand.class,
           DeadLettersCommand.class,
           ClusterCommand.class,
+          TopCommand.class,
           BackupCommand.class,
           StorageCommand.class,
           CertsCommand.class,
@@ -128,6 +131,8 @@ public final class Brokerctl extends CommandContext {
 
   /** Runs a command and exits with its exit code. */
   public static void main(String[] args) {
+    Locale.setDefault(Locale.ROOT); // scripts parse the output
+
     // Disable library logging, which would repeat this tool's error messages with stack traces.
     ROOT_LOGGER.setLevel(Level.OFF);
     System.setProperty("slf4j.internal.verbosity", "ERROR"); // SLF4J deliberately has no provider

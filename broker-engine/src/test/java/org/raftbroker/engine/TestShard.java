@@ -36,6 +36,7 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
@@ -43,21 +44,11 @@ import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.CatchUpStatus;
-import org.raftbroker.raft.CommitObserver;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.RaftState;
-import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.ShardQueries;
-import org.raftbroker.raft.ShardReads;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.apply.IdSkip;
@@ -65,6 +56,17 @@ import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.CatchUpStatus;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
+import org.raftbroker.raft.read.ShardQueries;
+import org.raftbroker.raft.read.ShardReads;
+import org.raftbroker.raft.read.SubjectBounds;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -82,7 +84,7 @@ import org.raftbroker.time.SystemScheduler;
 @NullMarked
 public final class TestShard
     implements ReplicatedLog,
-        ReplicatedShard.Replica,
+        RaftReplica,
         CommitObserver,
         Peers,
         RemoteDispatchers,
@@ -407,7 +409,7 @@ public final class TestShard
     shard
         .publish(
             subjects
-                .map(name -> new NewMessage(new Subject(name), ByteString.EMPTY, 0, Map.of(), null))
+                .map(name -> NewMessages.of(new Subject(name), ByteString.EMPTY, 0, Map.of(), null))
                 .toList())
         .join();
   }

@@ -1,7 +1,11 @@
 package org.raftbroker.config;
 
+import java.net.Inet4Address;
+import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.net.UnknownHostException;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.Set;
 
@@ -72,6 +76,26 @@ public record Address(String host, int port) {
 
   public static boolean isLoopback(String host) {
     return host.equals("localhost") || host.equals("::1") || host.matches("127(\\.[0-9]{1,3}){3}");
+  }
+
+  /**
+   * Returns the name under which limits count a client's IP address: its /64 prefix for IPv6,
+   * because one host can use all of it, and otherwise the address. Performs no DNS lookup.
+   */
+  public static String networkOf(String ip) {
+    if (ip.indexOf(':') < 0) {
+      return ip;
+    }
+    try {
+      InetAddress parsed = InetAddress.getByName("[" + ip.replaceFirst("%.*", "") + "]");
+      if (parsed instanceof Inet4Address mapped) {
+        return mapped.getHostAddress();
+      }
+      byte[] prefix = Arrays.copyOf(Arrays.copyOf(parsed.getAddress(), 8), 16);
+      return InetAddress.getByAddress(prefix).getHostAddress().replaceFirst("(:0){4}$", "::/64");
+    } catch (UnknownHostException notAnAddress) {
+      return ip;
+    }
   }
 
   /**

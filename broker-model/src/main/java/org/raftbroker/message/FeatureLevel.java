@@ -27,7 +27,7 @@ public final class FeatureLevel {
   /** The level of release 1.4, which adds atomic appends and a journal of all messages. */
   public static final int STREAMS = 5;
 
-  /** The level of release 1.5, which adds incremental metadata snapshots. */
+  /** The level of release 1.5, which adds incremental metadata snapshots and publisher epochs. */
   public static final int INCREMENTAL = 6;
 
   private FeatureLevel() {}

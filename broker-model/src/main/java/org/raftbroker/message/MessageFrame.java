@@ -161,9 +161,16 @@ public final class MessageFrame {
 
   /** Returns a copy of a frame that includes a pattern subscription's position. */
   public static byte[] withPosition(ByteString frame, ByteString position) {
-    return frame
-        .concat(MessageResponse.newBuilder().setPosition(position).build().toByteString())
-        .toByteArray();
+    int field = MessageResponse.POSITION_FIELD_NUMBER;
+    byte[] copy = new byte[frame.size() + CodedOutputStream.computeBytesSize(field, position)];
+    CodedOutputStream out = CodedOutputStream.newInstance(copy);
+    try {
+      out.writeRawBytes(frame);
+      out.writeBytes(field, position);
+    } catch (IOException e) {
+      throw new IllegalStateException("encoded frame size does not match the computed size", e);
+    }
+    return copy;
   }
 
   /** Returns all fields of a frame. */

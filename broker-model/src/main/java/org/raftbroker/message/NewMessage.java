@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * A message that has not been assigned an ID yet, or an atomic append that starts with this
  * message. An append has one result, its last ID, so nothing on the way to the log can divide it.
  *
+ * <p>There is no shorter constructor, so that a new component breaks the compilation of every copy,
+ * instead of being dropped there.
+ *
  * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for
  *     no expiration
  * @param idempotency the deduplication key and window, or null for no deduplication
@@ -19,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts
  *     the message
  * @param rest the other messages of an append, created by {@link #followedBy}; otherwise empty
+ * @param publisher the sender's epoch, or {@link Publisher#NONE}
  */
 public record NewMessage(
     Subject subject,
@@ -28,7 +32,8 @@ public record NewMessage(
     @Nullable Idempotency idempotency,
     long expectedLastId,
     long deliverAfterMillis,
-    List<NewMessage> rest) {
+    List<NewMessage> rest,
+    Publisher publisher) {
   public static final long ANY_HEAD = -1;
 
   /** The upper bound on a node's configurable body size limit. */
@@ -47,36 +52,6 @@ public record NewMessage(
             ? Map.copyOf(headers)
             : Collections.unmodifiableMap(new TreeMap<>(headers));
     rest = List.copyOf(rest);
-  }
-
-  /** Creates a single message. */
-  public NewMessage(
-      Subject subject,
-      ByteString body,
-      int expirationSeconds,
-      Map<String, String> headers,
-      @Nullable Idempotency idempotency,
-      long expectedLastId,
-      long deliverAfterMillis) {
-    this(
-        subject,
-        body,
-        expirationSeconds,
-        headers,
-        idempotency,
-        expectedLastId,
-        deliverAfterMillis,
-        List.of());
-  }
-
-  /** Creates a message with no precondition and no delivery delay. */
-  public NewMessage(
-      Subject subject,
-      ByteString body,
-      int expirationSeconds,
-      Map<String, String> headers,
-      @Nullable Idempotency idempotency) {
-    this(subject, body, expirationSeconds, headers, idempotency, ANY_HEAD, 0);
   }
 
   /** Maximum number of UTF-8 bytes per Java char. */
@@ -114,6 +89,9 @@ public record NewMessage(
 
   /** Returns the lowest feature level at which a log can contain this message. */
   public int minLevel() {
+    if (!publisher.isNone() || expectedLastHash() != null) {
+      return FeatureLevel.INCREMENTAL;
+    }
     return rest.isEmpty() && expectedLastKey().isEmpty()
         ? FeatureLevel.FIRST
         : FeatureLevel.STREAMS;
@@ -122,6 +100,11 @@ public record NewMessage(
   /** See {@link Idempotency#expectedLastKey}. */
   public String expectedLastKey() {
     return idempotency == null ? "" : idempotency.expectedLastKey();
+  }
+
+  /** See {@link Idempotency#expectedLastHash}. */
+  public @Nullable Long expectedLastHash() {
+    return idempotency == null ? null : idempotency.expectedLastHash();
   }
 
   /**
@@ -142,12 +125,29 @@ public record NewMessage(
                         next.headers,
                         null,
                         ANY_HEAD,
-                        deliverAfterMillis))
+                        deliverAfterMillis,
+                        List.of(),
+                        Publisher.NONE))
             .toList());
   }
 
   public NewMessage withIdempotency(Idempotency other) {
     return with(body, other, rest);
+  }
+
+  public NewMessage sentBy(Publisher sender) {
+    return sender.equals(publisher)
+        ? this
+        : new NewMessage(
+            subject,
+            body,
+            expirationSeconds,
+            headers,
+            idempotency,
+            expectedLastId,
+            deliverAfterMillis,
+            rest,
+            sender);
   }
 
   private NewMessage with(
@@ -160,7 +160,8 @@ public record NewMessage(
         newKey,
         expectedLastId,
         deliverAfterMillis,
-        newRest);
+        newRest,
+        publisher);
   }
 
   /** Returns a copy of this message whose body does not retain a larger buffer. */
@@ -180,7 +181,9 @@ public record NewMessage(
         Map.of(),
         null,
         expectedLastId,
-        deliverAfterMillis);
+        deliverAfterMillis,
+        List.of(),
+        Publisher.NONE);
   }
 
   /** The part of an append that differs between its messages. */
@@ -191,10 +194,13 @@ public record NewMessage(
    *
    * @param expectedLastKey in a chain of conditions, the key of the previous message. That message
    *     must be the subject's last, whichever ID it has received; otherwise empty
+   * @param expectedLastHash the previous message's {@link ContentHash}, because a rival may have
+   *     used the same key; null outside a chain and below feature level 6
    */
-  public record Idempotency(String key, int windowSeconds, String expectedLastKey) {
+  public record Idempotency(
+      String key, int windowSeconds, String expectedLastKey, @Nullable Long expectedLastHash) {
     public Idempotency(String key, int windowSeconds) {
-      this(key, windowSeconds, "");
+      this(key, windowSeconds, "", null);
     }
   }
 }

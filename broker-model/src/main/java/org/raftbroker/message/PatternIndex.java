@@ -1,5 +1,6 @@
 package org.raftbroker.message;
 
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,10 +16,14 @@ import java.util.function.Consumer;
 public final class PatternIndex<T> {
   private final Map<String, Set<Item<T>>> itemsByPrefix = new HashMap<>();
 
+  // The lengths that prefixes have had. Looking up any other part of a name would only copy it.
+  private final BitSet prefixLengths = new BitSet();
+
   // An index entry. Its pattern is compared by identity.
   private record Item<T>(SubjectPattern pattern, T value) {}
 
   public void add(SubjectPattern pattern, T value) {
+    prefixLengths.set(pattern.prefix().length());
     itemsByPrefix
         .computeIfAbsent(pattern.prefix(), prefix -> new LinkedHashSet<>())
         .add(new Item<>(pattern, value));
@@ -57,13 +62,17 @@ public final class PatternIndex<T> {
     String name = subject.name();
     int end = 0;
     do {
-      compared += forEachMatch(name.substring(0, end), subject, action);
+      compared += forEachMatch(end, subject, action);
       end = name.indexOf('.', end) + 1;
     } while (end > 0);
-    return compared + forEachMatch(name, subject, action);
+    return compared + forEachMatch(name.length(), subject, action);
   }
 
-  private int forEachMatch(String prefix, Subject subject, Consumer<T> action) {
+  private int forEachMatch(int prefixLength, Subject subject, Consumer<T> action) {
+    if (!prefixLengths.get(prefixLength)) {
+      return 0;
+    }
+    String prefix = subject.name().substring(0, prefixLength);
     Set<Item<T>> candidates = itemsByPrefix.getOrDefault(prefix, Set.of());
     for (Item<T> item : candidates) {
       if (item.pattern.matches(subject)) {

@@ -128,11 +128,22 @@ public final class FairLimiter {
    */
   public <T extends @Nullable Object> CompletableFuture<T> compose(
       String key, Supplier<CompletableFuture<T>> task) {
+    return compose(key, task, executor);
+  }
+
+  /** Works like {@link #compose}, but starts the task on this thread if it need not wait. */
+  public <T extends @Nullable Object> CompletableFuture<T> composeInline(
+      String key, Supplier<CompletableFuture<T>> task) {
+    return compose(key, task, Runnable::run);
+  }
+
+  private <T extends @Nullable Object> CompletableFuture<T> compose(
+      String key, Supplier<CompletableFuture<T>> task, Executor ifFree) {
     CompletableFuture<Permit> granted = new CompletableFuture<>();
     CompletableFuture<T> result = granted.thenCompose(permit -> task.get());
     var unused = result.whenComplete((value, failure) -> granted.join().release());
     try {
-      execute(key, granted::complete);
+      execute(key, granted::complete, ifFree);
     } catch (BrokerException full) {
       return CompletableFuture.failedFuture(full);
     }
@@ -142,10 +153,14 @@ public final class FairLimiter {
 
   /** Starts a task on the executor with a permit, which the task must release. */
   public void execute(String key, Consumer<Permit> task) {
+    execute(key, task, executor);
+  }
+
+  private void execute(String key, Consumer<Permit> task, Executor ifFree) {
     Permit permit = permit(key, 1);
     Runnable start = () -> task.accept(permit);
     if (permit.acquire(start)) {
-      executor.execute(start);
+      ifFree.execute(start);
     }
   }
 

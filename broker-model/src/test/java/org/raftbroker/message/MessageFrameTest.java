@@ -129,7 +129,7 @@ final class MessageFrameTest {
   }
 
   private static NewMessage withHeaders(Map<String, String> headers) {
-    return new NewMessage(ORDERS, ByteString.EMPTY, 0, headers, null);
+    return NewMessages.of(ORDERS, ByteString.EMPTY, 0, headers, null);
   }
 
   /** Returns a random number, covering all varint lengths. */

@@ -36,7 +36,7 @@ public final class RandomMessages {
   public NewMessage message(Subject subject) {
     int expirationSeconds =
         random.nextBoolean() ? 0 : random.nextInt(random.nextBoolean() ? 10 : Integer.MAX_VALUE);
-    return new NewMessage(subject, body(), expirationSeconds, headers(), idempotency());
+    return NewMessages.of(subject, body(), expirationSeconds, headers(), idempotency());
   }
 
   /** Returns a random body: empty, contiguous, or concatenated from two buffers. */

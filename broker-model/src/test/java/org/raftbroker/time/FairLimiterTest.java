@@ -30,6 +30,22 @@ final class FairLimiterTest {
   }
 
   @Test
+  void inlineTaskUsesTheExecutorOnlyAfterWaiting() {
+    List<Runnable> executor = new ArrayList<>();
+    FairLimiter single = new FairLimiter(executor::add, 1, 3);
+    CompletableFuture<Boolean> running = new CompletableFuture<>();
+    var first = single.composeInline("a", () -> running);
+    var second = single.composeInline("a", () -> CompletableFuture.completedFuture(true));
+
+    running.complete(true);
+
+    assertThat(first).isCompleted();
+    assertThat(second).isNotDone();
+    executor.remove(0).run();
+    assertThat(second).isCompleted();
+  }
+
+  @Test
   void stuckKeyLeavesHalfOfASharedLimit() {
     FairLimiter shared = FairLimiter.shared(100);
 

@@ -24,6 +24,7 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
@@ -108,7 +109,16 @@ public class EntryBenchmark {
       byte[] body = new byte[bodyBytes];
       random.nextBytes(body);
       batch.add(
-          new NewMessage(new Subject("orders." + i), ByteString.copyFrom(body), 0, Map.of(), null));
+          new NewMessage(
+              new Subject("orders." + i),
+              ByteString.copyFrom(body),
+              0,
+              Map.of(),
+              null,
+              NewMessage.ANY_HEAD,
+              0,
+              List.of(),
+              Publisher.NONE));
     }
     return new Command.AppendBatch(batch);
   }

@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import java.util.List;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.raft.consensus.RaftReplica;
 import org.raftbroker.storage.Changes;
 
 /** Receives notifications about the entries that this node's replicas apply. */
@@ -25,10 +26,10 @@ public interface ApplyListener {
   default void onSkippedAhead(int shard) {}
 
   /**
-   * Called when this node's replica has started or stopped serving; {@link
-   * ReplicatedShard.Replica#serves()} already returns the new state. When the replica stops, all
-   * entries that it applied have already been reported. When it starts, all subsequent entries will
-   * be reported. Thread-safe; must not block or throw.
+   * Called when this node's replica has started or stopped serving; {@link RaftReplica#serves()}
+   * already returns the new state. When the replica stops, all entries that it applied have already
+   * been reported. When it starts, all subsequent entries will be reported. Thread-safe; must not
+   * block or throw.
    */
   default void onReplicaChanged(int shard) {}
 

@@ -1,9 +1,9 @@
 package org.raftbroker.raft;
 
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -12,57 +12,47 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
-import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command.SingleCommand;
-import org.raftbroker.raft.legacy.LegacyRule;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
+import org.raftbroker.raft.read.CachedArchive;
+import org.raftbroker.raft.read.LocalReplica;
+import org.raftbroker.raft.read.OtherReplicas;
+import org.raftbroker.raft.read.ReadContext;
+import org.raftbroker.raft.read.ReadRouter;
+import org.raftbroker.raft.read.ShardReads;
+import org.raftbroker.raft.write.Admission;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.GroupCommitConfig;
+import org.raftbroker.raft.write.LeaderSearch;
+import org.raftbroker.raft.write.PublishFence;
+import org.raftbroker.raft.write.ShardWriter;
+import org.raftbroker.raft.write.WriteContext;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.time.Scheduler;
 
 /**
  * A shard, whether or not this node has a replica of it. It connects the write path ({@link
- * ShardWriter}), the read path ({@link ReadRouter}) and the {@link ShardStatus}.
+ * ShardWriter}), the read path ({@link ReadRouter}) and the {@link ShardStatus}, none of which
+ * refers back to it.
  */
 public final class ReplicatedShard implements Shard {
 
   private final int number;
   private final Context shared;
   private final ShardReader reader;
-  private final Replica replica;
+  private final RaftReplica replica;
   private final LocalReplica local;
   private final ReadRouter reads;
   private final ShardStatus status;
-  private final Admission admission;
+
   private final ShardWriter writer;
-  private final SplitHandOff splits;
 
   private volatile Supplier<Tenants> tenants = () -> Tenants.NONE;
-
-  /** The replica operations that depend on the Raft implementation. */
-  public interface Replica {
-    /**
-     * Returns whether the replica can currently serve reads. Must not block, because it is called
-     * on the publish and read paths.
-     */
-    boolean serves();
-
-    ReplicaStatus status();
-
-    /** Returns why the replica cannot keep up although its data is intact, or null otherwise. */
-    @Nullable String impairment();
-
-    /**
-     * Returns the error for publishes if the shard's disks are full, or null if they have space. A
-     * follower considers only its own disk.
-     */
-    @Nullable BrokerException diskFull();
-
-    /** Returns whether half of the local disk's reserved space has been consumed. */
-    boolean isNearlyFull();
-
-    CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
-  }
 
   /**
    * Dependencies shared by all shards of a node.
@@ -87,37 +77,60 @@ public final class ReplicatedShard implements Shard {
     public long stallMillis() {
       return leaderlessTimeoutMillis * 4 / 5;
     }
+
+    private WriteContext forWrites() {
+      return new WriteContext(
+          selfId,
+          groupCommit,
+          peers,
+          directory,
+          observer,
+          timer,
+          leaderlessTimeoutMillis,
+          archive == null ? OptionalLong.empty() : OptionalLong.of(archive.maxBacklogBytes()));
+    }
+
+    private ReadContext forReads() {
+      return new ReadContext(
+          selfId,
+          peers,
+          directory,
+          timer,
+          diskReads,
+          clockMillis,
+          leaderlessTimeoutMillis,
+          archive == null ? null : new CachedArchive(archive.archive(), archive.readAhead()));
+    }
   }
 
   public ReplicatedShard(
-      int number, ReplicatedLog log, ShardReader reader, Replica replica, Context shared) {
+      int number, ReplicatedLog log, ShardReader reader, RaftReplica replica, Context shared) {
     this.number = number;
     this.shared = shared;
     this.reader = reader;
     this.replica = replica;
 
-    var leaders = new LeaderSearch(number, log, replica::serves, shared, shared.timer::nanoTime);
-    var others = new OtherReplicas(number, shared);
-    this.local = new LocalReplica(number, log, reader, shared, this::tenants);
+    ReadContext forReads = shared.forReads();
+    var others = new OtherReplicas(number, forReads);
+    this.local = new LocalReplica(number, log, reader, forReads, this::tenants);
     this.reads = new ReadRouter(number, reader, replica, local, others, shared.timer);
-    this.status = new ShardStatus(number, log, replica, local, others, leaders, shared);
-    this.admission = new Admission(number, reader, replica, others, leaders, shared);
 
-    var cost =
-        new ApplyCost(
-            subject -> replica.serves() || log.leads() ? fanOut(subject) : 0,
-            () -> range().modulus(),
-            () -> !writer().mayFollow(LegacyRule.INDIVISIBLE_SUBMISSIONS));
-    var entries =
-        new EntryQueue(number, log, shared, cost, admission::missingLevel, admission::fenceError);
-    var groupCommit = new GroupCommit(number, shared, leaders, entries, cost, this::tenants);
-    this.writer = new ShardWriter(number, shared, leaders, admission, cost, entries, groupCommit);
-    this.splits = groupCommit.splits;
-  }
+    WriteContext forWrites = shared.forWrites();
+    var leaders = new LeaderSearch(number, log, replica::serves, forWrites, shared.timer::nanoTime);
+    this.writer =
+        new ShardWriter(
+            number, log, replica, reader, leaders, others::archiveState, this::tenants, forWrites);
 
-  /** Returns 0 if the replica has just stopped serving; the next leader then checks the cost. */
-  private int fanOut(Subject subject) {
-    return reader.ifServed(store -> store.fanOut(subject)).orElse(0);
+    this.status =
+        new ShardStatus(
+            number,
+            log,
+            replica,
+            local,
+            others,
+            leaders,
+            shared.leaderlessTimeoutMillis,
+            shared.stallMillis());
   }
 
   @Override
@@ -130,15 +143,7 @@ public final class ReplicatedShard implements Shard {
    * not have applied them yet.
    */
   public HashRange range() {
-    return splits.range();
-  }
-
-  /**
-   * Sets the hash range before first use. {@code onMoved} is notified when a higher shard count is
-   * discovered.
-   */
-  void begin(HashRange first, IntConsumer onMoved) {
-    splits.begin(first, onMoved);
+    return writer.range();
   }
 
   /**
@@ -167,15 +172,24 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
+  public boolean hasLevel(int level) {
+    return reader.ifServed(store -> store.level() >= level).orElse(false)
+        || shared.directory.rejection(level) == null;
+  }
+
+  @Override
   public void requireSupport(NewMessage message) {
     // A condition works at any level, but a restored cluster must first regain its level, because
     // the earlier rule would accept the ID of a lost message.
     boolean needsLevel =
-        message.minLevel() == FeatureLevel.STREAMS
+        !message.expectedLastKey().isEmpty()
+            || message.count() > 1
             || (message.expectedLastId() > 0 && !awaitsUpgradeTo(FeatureLevel.STREAMS));
-    if (needsLevel
-        && !reader.ifServed(store -> store.level() >= FeatureLevel.STREAMS).orElse(false)) {
+    if (needsLevel && !hasLevel(FeatureLevel.STREAMS)) {
       requireLevel(FeatureLevel.STREAMS);
+    }
+    if (message.expectedLastHash() != null && !hasLevel(FeatureLevel.INCREMENTAL)) {
+      requireLevel(FeatureLevel.INCREMENTAL);
     }
   }
 
@@ -185,7 +199,7 @@ public final class ReplicatedShard implements Shard {
    */
   void splitInto(ReplicatedShard child) {
     HashRange moved = range().child();
-    splits.splitInto(child.splits);
+    writer.splitInto(child.writer);
     reads.splitInto(moved, child.reads);
   }
 
@@ -205,7 +219,7 @@ public final class ReplicatedShard implements Shard {
   }
 
   public Admission admission() {
-    return admission;
+    return writer.admission();
   }
 
   @Override

@@ -61,7 +61,7 @@ public final class ReplicatedShards implements Shards {
   public synchronized void prepare(int count) {
     for (int number = prepared.size(); number < count; number++) {
       ReplicatedShard shard = create.apply(number);
-      shard.begin(layout.atLeast(number + 1).range(number), this::extendTo);
+      shard.writer().begin(layout.atLeast(number + 1).range(number), this::extendTo);
       prepared.add(shard);
       watchers.forEach(watcher -> watcher.accept(shard));
     }

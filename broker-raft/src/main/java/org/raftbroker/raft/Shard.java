@@ -4,13 +4,18 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
+import org.raftbroker.raft.read.ShardReads;
+import org.raftbroker.raft.write.PublishFence;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Outcome;
 
@@ -43,12 +48,22 @@ public interface Shard {
   /** See {@link ReplicaDirectory#awaitsUpgradeTo}. */
   boolean awaitsUpgradeTo(int level);
 
+  /** Removes a message's publisher epoch if the log cannot record it yet. */
+  default NewMessage withSupportedEpoch(NewMessage message) {
+    return message.publisher().isNone() || hasLevel(FeatureLevel.INCREMENTAL)
+        ? message
+        : message.sentBy(Publisher.NONE);
+  }
+
   /**
    * Verifies that the shard's feature level supports a message. Call it before {@link #publish}.
    *
    * @throws BrokerException as {@link #requireLevel} does
    */
   void requireSupport(NewMessage message);
+
+  /** Returns whether the log is known to have reached a feature level. Never accesses the disk. */
+  boolean hasLevel(int level);
 
   /** Returns the tenants that share the shard's resources. */
   default Tenants tenants() {

@@ -1,8 +1,14 @@
 package org.raftbroker.raft;
 
-import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
+import org.raftbroker.raft.read.LocalReplica;
+import org.raftbroker.raft.read.OtherReplicas;
+import org.raftbroker.raft.write.LeaderSearch;
 
 /** What this node knows about a shard's leader and about its own replica. Thread-safe. */
 public final class ShardStatus {
@@ -10,27 +16,30 @@ public final class ShardStatus {
 
   private final int number;
   private final ReplicatedLog log;
-  private final ReplicatedShard.Replica replica;
+  private final RaftReplica replica;
   private final LocalReplica local;
   private final OtherReplicas others;
   private final LeaderSearch leaders;
-  private final ReplicatedShard.Context shared;
+  private final long leaderlessTimeoutMillis;
+  private final long stallMillis;
 
   ShardStatus(
       int number,
       ReplicatedLog log,
-      ReplicatedShard.Replica replica,
+      RaftReplica replica,
       LocalReplica local,
       OtherReplicas others,
       LeaderSearch leaders,
-      ReplicatedShard.Context shared) {
+      long leaderlessTimeoutMillis,
+      long stallMillis) {
     this.number = number;
     this.log = log;
     this.replica = replica;
     this.local = local;
     this.others = others;
     this.leaders = leaders;
-    this.shared = shared;
+    this.leaderlessTimeoutMillis = leaderlessTimeoutMillis;
+    this.stallMillis = stallMillis;
   }
 
   /** Returns whether this node's replica is the leader and accepts entries. */
@@ -75,7 +84,7 @@ public final class ShardStatus {
 
   /** Returns whether requests should keep waiting for a leader to be elected, rather than fail. */
   public boolean toleratesElection() {
-    return replica.serves() && log.leaderlessMillis() <= shared.leaderlessTimeoutMillis();
+    return replica.serves() && log.leaderlessMillis() <= leaderlessTimeoutMillis;
   }
 
   /** Returns whether this node has no contact with a shard leader. Does not access the disk. */
@@ -84,12 +93,9 @@ public final class ShardStatus {
         && (replica.serves() || leaders.knownLeader() == null || !reachesLeader());
   }
 
-  /**
-   * Returns whether the leader responds to this node's probes within {@link
-   * ReplicatedShard.Context#stallMillis}.
-   */
+  /** Returns whether the leader responds to this node's probes within the stall time. */
   public boolean reachesLeader() {
-    return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
+    return leaders.leads() || leaders.silentMillis() < stallMillis;
   }
 
   /**
@@ -124,7 +130,7 @@ public final class ShardStatus {
    */
   public void verifyLeader(String memberId) {
     if (!replica.serves()) {
-      var unused = leaders.forward(memberId, List.of());
+      leaders.verify(memberId);
     }
   }
 }

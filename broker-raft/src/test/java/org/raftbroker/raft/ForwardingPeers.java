@@ -1,5 +1,7 @@
 package org.raftbroker.raft;
 
+import org.raftbroker.raft.read.ShardQueries;
+
 /** Peers that accept or reject submissions, but do not serve queries. */
 public interface ForwardingPeers extends Peers {
   @Override

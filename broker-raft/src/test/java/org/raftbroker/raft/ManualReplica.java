@@ -11,6 +11,14 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
+import org.raftbroker.raft.read.ShardQueries;
+import org.raftbroker.raft.write.GroupCommitConfig;
+import org.raftbroker.raft.write.WriteContexts;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.time.Scheduler;
@@ -19,33 +27,33 @@ import org.raftbroker.time.Scheduler;
  * Node n1's replica of a {@link ReplicatedShard}, without Raft or threads. A test sets what the
  * node knows about itself and the cluster. By default, it leads and commits immediately.
  */
-final class ManualReplica
-    implements ReplicatedLog, ReplicatedShard.Replica, ReplicaDirectory, Peers {
-  final ReplicatedShard shard;
+public final class ManualReplica implements ReplicatedLog, RaftReplica, ReplicaDirectory, Peers {
+  public final ReplicatedShard shard;
 
-  @Nullable String leaderId = "n1";
-  boolean isServing = true;
-  @Nullable String problem;
-  @Nullable BrokerException diskFull;
-  int clusterLevel = FeatureLevel.supported();
-  int initialLevel = FeatureLevel.FIRST;
+  public @Nullable String leaderId = "n1";
+  public boolean isServing = true;
+  public @Nullable String problem;
+  public @Nullable BrokerException diskFull;
+  public int clusterLevel = FeatureLevel.supported();
+  public int initialLevel = FeatureLevel.FIRST;
 
   /** The shard on node n2, if that node has a replica. */
-  @Nullable ReplicatedShard peer;
+  public @Nullable ReplicatedShard peer;
 
   /** New entries are applied when this future completes. */
-  CompletableFuture<Boolean> quorum = completedFuture(true);
+  public CompletableFuture<Boolean> quorum = completedFuture(true);
 
   /** Completes when the replica has applied the commit index. */
-  CompletableFuture<Void> caughtUp = completedFuture(null);
+  public CompletableFuture<Void> caughtUp = completedFuture(null);
 
   private final TestStore store;
 
-  ManualReplica(int number, TestStore store, Scheduler timer, @Nullable SharedArchive archive) {
+  public ManualReplica(
+      int number, TestStore store, Scheduler timer, @Nullable SharedArchive archive) {
     this(number, store, store.reader(), timer, archive);
   }
 
-  ManualReplica(
+  public ManualReplica(
       int number,
       TestStore store,
       ShardReader reader,
@@ -57,7 +65,7 @@ final class ManualReplica
             "n1",
             GroupCommitConfig.DEFAULT,
             this,
-            SharedParts.UNOBSERVED,
+            WriteContexts.UNOBSERVED,
             timer,
             timer,
             () -> store.nowMillis,

@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -125,7 +126,7 @@ public final class RandomCommands {
     random.nextBytes(body);
     // Use lifetimes of both seconds and minutes, because the tests advance their clocks by both.
     int expirationSeconds = random.nextInt(3) == 0 ? 1 + random.nextInt(100) : 0;
-    return new NewMessage(
+    return NewMessages.of(
         subject, ByteString.copyFrom(body), expirationSeconds, headers(), idempotency());
   }
 

@@ -15,6 +15,7 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
@@ -41,8 +42,8 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 public final class TestStore implements AutoCloseable {
   public long nowMillis = 1_800_000_000_000L;
 
-  final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-  final RocksShardStore store;
+  public final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+  public final RocksShardStore store;
 
   public TestStore(Path directory) {
     this(directory, FeatureLevel.supported());
@@ -56,19 +57,19 @@ public final class TestStore implements AutoCloseable {
   /** Returns a command that publishes empty messages. */
   public static AppendBatch publish(Subject subject, int count) {
     return new AppendBatch(
-        Collections.nCopies(count, new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null)));
+        Collections.nCopies(count, NewMessages.of(subject, ByteString.EMPTY, 0, Map.of(), null)));
   }
 
   public static AppendBatch delayed(Subject subject, long delayMillis) {
     return new AppendBatch(
         List.of(
-            new NewMessage(
+            NewMessages.of(
                 subject, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, delayMillis)));
   }
 
   public static AppendBatch expiring(Subject subject, int seconds) {
     return new AppendBatch(
-        List.of(new NewMessage(subject, ByteString.EMPTY, seconds, Map.of(), null)));
+        List.of(NewMessages.of(subject, ByteString.EMPTY, seconds, Map.of(), null)));
   }
 
   /** Returns the step that dead-letters a message on its first attempt. */

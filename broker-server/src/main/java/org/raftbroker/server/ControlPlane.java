@@ -84,20 +84,19 @@ final class ControlPlane {
   ControlPlane(
       NodeConfig config,
       String version,
-      CurrentMap map,
-      RatisNode ratis,
-      NodeCredentials credentials,
-      PeerConnections peers,
-      Membership membership,
-      @Nullable SharedStorage sharedStorage,
-      Restore restore,
+      Networking network,
+      Replication replication,
       Scheduler maintenance,
-      ClusterClock clock,
       ApplyListener listener) {
+    CurrentMap map = network.map;
+    PeerConnections peers = network.peers;
+    Membership membership = network.membership;
+    SharedStorage sharedStorage = replication.sharedStorage;
+    ClusterClock clock = replication.clock;
     this.config = config;
-    this.ratis = ratis;
+    this.ratis = replication.ratis;
     this.addresses = membership.addresses();
-    this.credentials = credentials;
+    this.credentials = network.own;
     Member self = membership.self();
     map.watch(ratis::follow);
     map.watch(this::compareWithConfiguration);
@@ -133,7 +132,7 @@ final class ControlPlane {
             clock,
             maintenance::nanoTime);
     splits = new SplitRecorder(editor, ratis.shards());
-    this.restore = restore;
+    this.restore = replication.restore;
     discovery =
         new ClusterDiscovery(
             config.cluster().members().stream().map(Member::id).toList(),

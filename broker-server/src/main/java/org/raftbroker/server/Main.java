@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -126,6 +127,9 @@ public final class Main implements Callable<Integer> {
   }
 
   public static void main(String[] args) {
+    // Libraries format numbers that they parse again, which fails with non-ASCII digits.
+    Locale.setDefault(Locale.ROOT);
+
     if (Runtime.getRuntime().availableProcessors() <= 2) {
       // Without this property, the JDK may start a thread per asynchronous stage, and Ratis uses
       // one stage per append. Those threads cost up to half of a node's throughput. The property is

@@ -12,9 +12,9 @@ import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.cluster.health.ObservedNode;
 import org.raftbroker.cluster.health.ObservedShard;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.consensus.ReplicaStatus;
 import org.raftbroker.raft.ratis.RatisNode;
 import org.raftbroker.server.cluster.ClusterClock;
 import org.raftbroker.server.cluster.CurrentMap;
@@ -64,27 +64,22 @@ final class Readiness {
   private volatile boolean stopping;
 
   Readiness(
-      NodeCredentials own,
-      CurrentMap map,
-      Membership membership,
-      ClusterClock clock,
-      RatisNode ratis,
-      DeletionDeadline deletionDeadline,
+      Networking network,
+      Replication replication,
       ControlPlane controlPlane,
       Security security,
-      @Nullable SharedStorage sharedStorage,
       WarmUp warmUp,
       GrpcServer grpc,
       Scheduler maintenance) {
-    this.own = own;
-    this.map = map;
-    this.membership = membership;
-    this.clock = clock;
-    this.ratis = ratis;
-    this.deletionDeadline = deletionDeadline;
+    this.own = network.own;
+    this.map = network.map;
+    this.membership = network.membership;
+    this.clock = replication.clock;
+    this.ratis = replication.ratis;
+    this.deletionDeadline = replication.stores.deletionDeadline();
     this.controlPlane = controlPlane;
     this.security = security;
-    this.sharedStorage = sharedStorage;
+    this.sharedStorage = replication.sharedStorage;
     this.warmUp = warmUp;
     this.grpc = grpc;
     this.maintenance = maintenance;
@@ -166,6 +161,7 @@ final class Readiness {
         all,
         clock.isReady() ? Condition.Type.CLOCK_SKEW : Condition.Type.CLOCK_UNUSABLE,
         clock.problem());
+    add(all, Condition.Type.SLOW_DISK, ratis.slowDisk());
     add(all, Condition.Type.STALLED_CLIENT, grpc.responses().problem());
     add(all, Condition.Type.ERASURE_OVERDUE, deletionDeadline.problem(clock.millis()));
     add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());

@@ -11,12 +11,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.CommitObserver;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.RaftState;
-import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
@@ -26,7 +21,13 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
 import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -37,7 +38,7 @@ import org.raftbroker.time.SystemScheduler;
  * An unreplicated, temporary shard for the {@link WarmUp}. It has the real group commit, codec,
  * rules and store, but no Raft log. Thread-safe.
  */
-final class ScratchShard implements ReplicatedLog, ReplicatedShard.Replica, AutoCloseable {
+final class ScratchShard implements ReplicatedLog, RaftReplica, AutoCloseable {
   private static final long TERM = 1;
 
   private final String selfId;

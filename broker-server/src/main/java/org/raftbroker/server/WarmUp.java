@@ -15,6 +15,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
@@ -149,7 +150,16 @@ final class WarmUp {
     }
     long neverReached = Long.MAX_VALUE - 1;
     NewMessage rejected =
-        new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null, neverReached, 0);
+        new NewMessage(
+            subject,
+            ByteString.EMPTY,
+            0,
+            Map.of(),
+            null,
+            neverReached,
+            0,
+            List.of(),
+            Publisher.NONE);
     responses.add(shards.of(subject).publish(List.of(rejected)));
     return responses;
   }

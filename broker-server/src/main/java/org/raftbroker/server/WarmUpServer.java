@@ -6,19 +6,14 @@ import java.net.InetAddress;
 import java.time.Duration;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.policy.Policy;
-import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
-import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.grpc.GrpcServer;
 import org.raftbroker.server.grpc.broker.BrokerService;
 import org.raftbroker.server.grpc.broker.MessageTracer;
-import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.metrics.BrokerMetrics;
-import org.raftbroker.server.peer.PeerBroadcast;
-import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -28,30 +23,23 @@ import org.raftbroker.tls.NodeCredentials;
 
 /** Serves a {@link ScratchShard} on a loopback port, with the node's TLS and authentication. */
 record WarmUpServer(
-    NodeConfig config,
-    NodeCredentials own,
-    RocksStores stores,
-    PeerConnections peers,
-    Membership membership,
-    CursorDelivery delivery,
-    PeerBroadcast broadcast,
-    GroupService groups,
-    Access access,
-    EventLoops loops)
+    NodeConfig config, Networking network, RocksStores stores, Messaging messaging, Access access)
     implements WarmUp.Sandbox {
   @Override
   public void serve(WarmUp.Client client) throws IOException, InterruptedException {
+    NodeCredentials own = network.own;
+    EventLoops loops = network.loops;
     try (var unexported = new BrokerMetrics();
         var scratch =
             new ScratchShard(own.id(), stores, config.node().dataDir().resolve("warm-up"))) {
       Policy noTenants = new Policy(AccessPolicy.getDefaultInstance());
       BrokerService broker =
           new BrokerService(
-              membership,
-              scratch.start(peers, unexported),
-              delivery,
-              broadcast,
-              groups,
+              network.membership,
+              scratch.start(network.peers, unexported),
+              messaging.delivery,
+              messaging.broadcast,
+              messaging.groups,
               config.limits(),
               FairLimiter.shared(config.groupCommit().maxPendingBytes()),
               new Quotas(() -> noTenants, new SystemScheduler(loops.next())),

@@ -11,9 +11,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
-import org.raftbroker.raft.CatchUpStatus;
-import org.raftbroker.raft.ReplicaStatus.Role;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.consensus.CatchUpStatus;
+import org.raftbroker.raft.consensus.ReplicaStatus.Role;
 
 class CatchUpTest {
   private TestShard first;

@@ -131,5 +131,6 @@ public record Changes(
   public record RemovedRange(
       Subject subject, long subjectNumber, long fromId, long toId, long messages, long bytes) {}
 
-  public record NewKey(Subject subject, String key, KeyState state) {}
+  /** A stored key. Its subject is null if it belongs to the shard; see {@link ShardView#key}. */
+  public record NewKey(@Nullable Subject subject, String key, KeyState state) {}
 }

@@ -25,6 +25,9 @@ public final class Outcome {
   /** A command had no effect; see {@link #isRejected}. */
   public static final Outcome NOT_DONE = of(0);
 
+  /** Replaces the ID of a message whose publisher has a later epoch. */
+  public static final long FENCED = Long.MIN_VALUE;
+
   private static final int[] NONE = {};
 
   private enum Kind {
@@ -84,12 +87,14 @@ public final class Outcome {
 
   /** Returns the actual head if a message was rejected for a head mismatch, or empty otherwise. */
   public OptionalLong unexpectedHead(int position) {
-    return ids[position] < 0 ? OptionalLong.of(-1 - ids[position]) : OptionalLong.empty();
+    return ids[position] < 0 && ids[position] != FENCED
+        ? OptionalLong.of(-1 - ids[position])
+        : OptionalLong.empty();
   }
 
   /**
-   * Returns whether a message was rejected because its idempotency key was reused or its expected
-   * head did not match.
+   * Returns whether a message was rejected because its idempotency key was reused, its expected
+   * head did not match, or its publisher was fenced.
    */
   public boolean isDenied(int position) {
     return ids[position] < 0 || isKeyReused(position);
@@ -101,7 +106,7 @@ public final class Outcome {
 
   /** Returns the positions whose key was reused, in ascending order. */
   public List<Integer> keyReused() {
-    return Arrays.stream(keyReused).boxed().toList();
+    return keyReused.length == 0 ? List.of() : Arrays.stream(keyReused).boxed().toList();
   }
 
   /** Returns the part of this outcome for {@code count} messages from position {@code from} on. */

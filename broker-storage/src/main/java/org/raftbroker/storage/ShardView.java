@@ -26,8 +26,12 @@ public interface ShardView extends MetadataView, GroupView {
   /** Returns all tracked origins (producer sessions). There are a few per node. */
   Map<Long, OriginState> origins();
 
-  /** Returns the state of a key, or null if it is unknown, or has expired at {@code nowMillis}. */
-  @Nullable KeyState key(Subject subject, String key, long nowMillis);
+  /**
+   * Returns the state of a key, or null if it is unknown, or has expired at {@code nowMillis}.
+   *
+   * @param subject null for a key of the shard itself, which both halves keep after a split
+   */
+  @Nullable KeyState key(@Nullable Subject subject, String key, long nowMillis);
 
   /** Returns messages that have expired at {@code nowMillis}, earliest expiry first. */
   List<ExpiringMessage> expiredMessages(long nowMillis, int limit);

@@ -9,6 +9,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
@@ -70,7 +71,7 @@ final class ArchiveQueryTest {
   }
 
   private static StoredMessage message(long id, long expiresAtMillis) {
-    NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null);
+    NewMessage message = NewMessages.of(ORDERS, ByteString.EMPTY, 0, Map.of(), null);
     return new StoredMessage(
         ORDERS,
         id,

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
@@ -56,7 +56,7 @@ final class EvictedRangeTest {
   }
 
   private static StoredMessage message(long id, long expiresAtMillis) {
-    var message = new NewMessage(new Subject("orders"), ByteString.EMPTY, 0, Map.of(), null);
+    var message = NewMessages.of(new Subject("orders"), ByteString.EMPTY, 0, Map.of(), null);
     return StoredMessage.ofFrame(
         message.subject(), MessageFrame.encode(message, id, 0, expiresAtMillis, 0, 0));
   }

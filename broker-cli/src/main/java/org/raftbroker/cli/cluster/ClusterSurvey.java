@@ -106,11 +106,15 @@ public final class ClusterSurvey {
   }
 
   private Asked ask(Member member) {
-    long timeout = Math.min(MEMBER_TIMEOUT.toNanos(), servers.timeout().toNanos());
-    AdminFutureStub admin =
-        AdminGrpc.newFutureStub(servers.client().channel(member.getGrpcAddress()))
-            .withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
+    AdminFutureStub admin = adminOf(member, servers);
     return new Asked(member, admin.describeNode(ASK_NODE), admin.describeCluster(ASK_MAP));
+  }
+
+  /** Returns a stub for one round of queries to a member. */
+  static AdminFutureStub adminOf(Member member, Servers servers) {
+    long timeout = Math.min(MEMBER_TIMEOUT.toNanos(), servers.timeout().toNanos());
+    return AdminGrpc.newFutureStub(servers.client().channel(member.getGrpcAddress()))
+        .withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
   }
 
   private static MemberView view(Asked asked) throws InterruptedException {
@@ -132,7 +136,7 @@ public final class ClusterSurvey {
     }
   }
 
-  private static BrokerClientException requireRejection(Member member, ExecutionException e) {
+  static BrokerClientException requireRejection(Member member, ExecutionException e) {
     if (e.getCause() instanceof StatusRuntimeException rejected) {
       return BrokerClientException.of(rejected, member.getGrpcAddress());
     }

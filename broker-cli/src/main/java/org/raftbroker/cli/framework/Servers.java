@@ -25,10 +25,10 @@ import org.raftbroker.client.RetryPolicy;
 /** Manages a command's client connections to the broker nodes. Not thread-safe. */
 public final class Servers implements AutoCloseable {
   /**
-   * The connect timeout per host. It is short so that an unresponsive host leaves time to try the
-   * other hosts.
+   * The connect timeout per IP address. It allows for one lost packet, and leaves a short query
+   * time for another address.
    */
-  private static final int CONNECT_TIMEOUT_MILLIS = 3000;
+  private static final int CONNECT_TIMEOUT_MILLIS = 1500;
 
   private static final Duration PUBLISH_ATTEMPT = Duration.ofSeconds(5);
 

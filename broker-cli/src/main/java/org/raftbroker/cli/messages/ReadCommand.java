@@ -6,6 +6,7 @@ import java.util.stream.Stream;
 import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.StartAtConverter;
+import org.raftbroker.client.ReadOptions;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.proto.MessageResponse;
 import picocli.CommandLine.Command;
@@ -38,6 +39,11 @@ public final class ReadCommand implements Callable<Integer> {
   StartAt from;
 
   @Option(
+      names = "--skip-removed",
+      description = "Skip expired and removed messages after the start, instead of failing.")
+  boolean skipRemoved;
+
+  @Option(
       names = "--with-ids",
       description = "In text output, print the ID and a tab before each body.")
   boolean withIds;
@@ -50,7 +56,11 @@ public final class ReadCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     boolean withSubjects = SubscribeCommand.isPattern(subject) && !raw;
-    try (Stream<MessageResponse> messages = parent.servers().retrying().read(subject, from)) {
+    try (Stream<MessageResponse> messages =
+        parent
+            .servers()
+            .retrying()
+            .read(subject, new ReadOptions(from, skipRemoved, lastId -> {}))) {
       Iterator<MessageResponse> left = messages.iterator();
       for (long printed = 1; left.hasNext(); printed++) {
         parent.print(left.next(), raw, withSubjects, withIds);

@@ -1,9 +1,13 @@
 package org.raftbroker.cluster.address;
 
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -31,7 +35,8 @@ public final class AddressBook {
   private final LongSupplier nanoClock;
   private final SortedMap<String, AddressEntry> entries = new TreeMap<>();
   private final Map<String, Address> voterAddresses = new HashMap<>();
-  private final Map<String, String> ipByHost = new HashMap<>();
+  // The first IP address of each host is the one in use.
+  private final Map<String, List<String>> ipsByHost = new HashMap<>();
   private boolean hasMap;
 
   public AddressBook(Member self, Collection<Member> configured, LongSupplier nanoClock) {
@@ -182,7 +187,7 @@ public final class AddressBook {
     SortedSet<String> hosts = new TreeSet<>();
     raftAddresses().values().forEach(address -> hosts.add(address.host()));
     peers().forEach(peer -> hosts.add(peer.grpc().host()));
-    ipByHost.keySet().retainAll(hosts);
+    ipsByHost.keySet().retainAll(hosts);
     return hosts;
   }
 
@@ -190,17 +195,36 @@ public final class AddressBook {
    * Records a successful DNS lookup. An IP address never expires, and is not replaced while a
    * member responds there, so that DNS outages and wrong responses are harmless.
    */
-  public synchronized void resolved(String host, String ip) {
-    String known = ipByHost.putIfAbsent(host, ip);
-    if (known != null
-        && !known.equals(ip)
-        && entries.values().stream().noneMatch(entry -> entry.respondsAt(host))) {
-      ipByHost.put(host, ip);
+  public synchronized void resolved(String host, List<String> ips) {
+    Set<String> next = new LinkedHashSet<>();
+    for (String known : ipsByHost.getOrDefault(host, List.of())) {
+      // Keep the order, so that all addresses get their turn however the DNS server sorts them.
+      if (ips.contains(known) || (next.isEmpty() && respondsAt(host))) {
+        next.add(known);
+      }
+    }
+    next.addAll(ips);
+    ipsByHost.put(host, new ArrayList<>(next));
+  }
+
+  /**
+   * Moves on from an {@link #endpoint} to its host's next IP address, unless a member responds
+   * there.
+   */
+  public synchronized void moveOnFrom(Address address, Address endpoint) {
+    List<String> ips = ipsByHost.get(address.host());
+    if (ips != null && ips.get(0).equals(endpoint.host()) && !respondsAt(address.host())) {
+      Collections.rotate(ips, -1);
     }
   }
 
-  /** Returns the address to connect to: the host's last known IP address, if there is one. */
+  private boolean respondsAt(String host) {
+    return entries.values().stream().anyMatch(entry -> entry.respondsAt(host));
+  }
+
+  /** Returns the address to connect to: the host's IP address in use, if one is known. */
   public synchronized Address endpoint(Address address) {
-    return new Address(ipByHost.getOrDefault(address.host(), address.host()), address.port());
+    List<String> ips = ipsByHost.get(address.host());
+    return ips == null ? address : new Address(ips.get(0), address.port());
   }
 }

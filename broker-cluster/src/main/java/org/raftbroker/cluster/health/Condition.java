@@ -18,6 +18,7 @@ public record Condition(Type type, String message) {
     UNDER_REPLICATED(false),
     PEER_UNREACHABLE(false),
     CLOCK_SKEW(false),
+    SLOW_DISK(false),
     PUBLISHES_REJECTED(false),
     ARCHIVE_DEGRADED(false),
     ERASURE_OVERDUE(false),

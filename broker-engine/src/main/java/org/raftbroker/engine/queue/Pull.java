@@ -2,6 +2,7 @@ package org.raftbroker.engine.queue;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -49,10 +50,23 @@ public final class Pull {
   /** The leased messages, one per batch, and the group's status. */
   public record Result(List<DispatchedBatch> batches, GroupStatus status) {}
 
-  private record Received(DispatchedBatch batch, long nanos) {
+  /** What became of the response. */
+  public enum Outcome {
+    DELIVERED,
+    /** The call ended before it had a response. */
+    UNSENT,
+    /** The call was cancelled while its response was being sent. */
+    ABORTED
+  }
+
+  private record Received(DispatchedBatch batch, int bytes, long nanos) {
     Received withoutContent() {
       var message = DispatchedMessage.newBuilder().setLease(lease());
-      return new Received(DispatchedBatch.newBuilder().addMessages(message).build(), nanos);
+      return new Received(DispatchedBatch.newBuilder().addMessages(message).build(), bytes, nanos);
+    }
+
+    Settlement.Builder settlement(Settlement.Action action) {
+      return Settlement.newBuilder().setLease(lease()).setAction(action);
     }
 
     Lease lease() {
@@ -99,18 +113,39 @@ public final class Pull {
     return result;
   }
 
-  /** Ends the call, and releases its messages unless the response has reached the caller. */
-  public void close(boolean isDelivered) {
+  /** Ends the call, and returns the messages that the caller did not get to the group. */
+  public void close(Outcome outcome) {
     if (!isClosed && !relay.isClosed()) {
       isClosed = true;
       relay.drain();
-      if (!isDelivered) {
+      if (outcome == Outcome.ABORTED) {
+        failLargest();
+      }
+      if (outcome != Outcome.DELIVERED) {
         release(received);
       }
       received.clear();
       timers.add(loop.schedule(DRAIN_TIMEOUT, this::stop));
       advance();
     }
+  }
+
+  /**
+   * Counts an attempt for the likeliest cause of an abort. If it were released, it would be the
+   * oldest message again, and would abort every later call too.
+   */
+  private void failLargest() {
+    received.stream()
+        .max(Comparator.comparingInt(Received::bytes))
+        .ifPresent(
+            largest -> {
+              received.remove(largest);
+              String reason =
+                  "the worker aborted a response of %s bytes; check its maximum message size and its deadline"
+                      .formatted(bytes);
+              relay.settle(
+                  List.of(largest.settlement(Settlement.Action.RETRY).setReason(reason).build()));
+            });
   }
 
   private void advance() {
@@ -142,14 +177,7 @@ public final class Pull {
 
   private void release(List<Received> unwanted) {
     relay.settle(
-        unwanted.stream()
-            .map(
-                one ->
-                    Settlement.newBuilder()
-                        .setLease(one.lease())
-                        .setAction(Settlement.Action.RELEASE)
-                        .build())
-            .toList());
+        unwanted.stream().map(one -> one.settlement(Settlement.Action.RELEASE).build()).toList());
   }
 
   private void stop() {
@@ -169,7 +197,7 @@ public final class Pull {
       received.removeIf(one -> rest.getLostList().contains(one.lease().getToken()));
       List<Received> surplus = new ArrayList<>();
       for (DispatchedBatch batch : batches) {
-        Received one = new Received(batch, loop.nanoTime());
+        Received one = new Received(batch, batch.getSerializedSize(), loop.nanoTime());
         if (fits(batch)) {
           add(one);
         } else {
@@ -195,7 +223,7 @@ public final class Pull {
         timers.add(loop.schedule(LINGER, Pull.this::respond));
       }
       received.add(one);
-      bytes += one.batch.getSerializedSize();
+      bytes += one.bytes;
       retainedBytes.accept(bytes);
     }
 

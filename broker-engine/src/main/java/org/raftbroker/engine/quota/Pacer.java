@@ -87,21 +87,23 @@ public final class Pacer {
    * time out, so that nothing passes.
    *
    * @throws BrokerException {@link Reason#BATCH_INVALID} or {@link Reason#BODY_TOO_LARGE} if the
-   *     request alone needs more than {@link #MAX_WAIT}; otherwise {@link Reason#RATE_LIMITED}
+   *     request alone needs more than the timeout and more than {@link #MAX_WAIT}; otherwise {@link
+   *     Reason#RATE_LIMITED}
    */
   public synchronized void requirePayable(Sender sender, List<Charge> charges, Duration timeout) {
+    long maxSeconds = Math.max(timeout.toSeconds(), MAX_WAIT.toSeconds());
     for (Claim claim : claims(charges)) {
-      if (claim.charge.seconds(claim.unit) > MAX_WAIT.toSeconds()) {
+      if (claim.charge.seconds(claim.unit) > maxSeconds) {
         throw new BrokerException(
             claim.charge.messages() > 1 ? Reason.BATCH_INVALID : Reason.BODY_TOO_LARGE,
-            "%s; send at most %s per call, or use PublishStream"
+            "%s; send at most %s at a time, or use a publish stream that can wait longer"
                 .formatted(
                     claim.charge.describe(claim.unit),
-                    claim.charge.perSecond(claim.unit) * MAX_WAIT.toSeconds()));
+                    claim.charge.perSecond(claim.unit) * maxSeconds));
       }
     }
-    long timeoutMillis = Math.min(timeout.toMillis(), MAX_WAIT.toMillis());
-    if (slowest(sender, charges).waitSeconds(sender) * 1000 > timeoutMillis) {
+    if (slowest(sender, charges).waitSeconds(sender)
+        > timeout.toSeconds() + timeout.toMillisPart() / 1e3) {
       throw rejection(sender, charges);
     }
   }

@@ -88,8 +88,13 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound) {
-    return subscribe(subjects.join(subject), start, Subscription.For.READER, outbound);
+  public CompletableFuture<Subscription> read(
+      Subject subject, Start start, boolean skipsRemoved, Outbound outbound) {
+    return subscribe(
+        subjects.join(subject),
+        start,
+        skipsRemoved ? Subscription.For.SKIPPING_READER : Subscription.For.READER,
+        outbound);
   }
 
   @Override
@@ -112,7 +117,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         };
     var unused =
         subscribed
-            .resolve(start, whom == Subscription.For.READER)
+            .resolve(start, whom.isReader())
             .whenComplete(
                 (resolved, failure) -> {
                   try {
@@ -143,9 +148,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     // Now that the subject's head is known, follow the remote replica. This must happen before the
     // subscription starts, or messages after the head could be missed.
     subscribed.followRemoteReplica();
-    // Also filter by publish time, because a start ID cannot express a start time in the future.
-    long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
-    var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
+
+    var subscription = new Subscription(subscribed, start, resolved, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
     // Check for the terminal error after adding the subscription, so that either endAll sees the
     // subscription or this code sees the error.

@@ -22,8 +22,11 @@ public interface Delivery extends ApplyListener {
   /**
    * Like {@link #subscribe}, but completes the stream after the messages that were acknowledged
    * before the call, and a progress frame. Delivers no broadcasts.
+   *
+   * @param skipsRemoved if false, the stream ends with {@code MESSAGE_REMOVED} at a gap
    */
-  CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound);
+  CompletableFuture<Subscription> read(
+      Subject subject, Start start, boolean skipsRemoved, Outbound outbound);
 
   /**
    * Starts a subscription for another node that has subscribers but no serving replica. It works

@@ -18,7 +18,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.SubjectBounds;
+import org.raftbroker.raft.read.SubjectBounds;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
@@ -244,28 +244,28 @@ final class SubscribedSubject implements Feeds.Receiver {
                     .thenApply(
                         id ->
                             new ResolvedStart(
-                                id, upToDate ? bounds.head() : null, rollback(start, bounds))));
+                                id, upToDate ? bounds : null, rollback(start, bounds))));
   }
 
-  /** Returns the head after a read barrier. It is never inside an append. */
-  CompletableFuture<Long> currentHead() {
+  /** Returns the bounds after a read barrier. Their head is never inside an append. */
+  CompletableFuture<SubjectBounds> currentBounds() {
     return shard()
         .reads()
         .bounds(subject, true)
         .thenApply(
             bounds -> {
               raiseHead(bounds.head());
-              return bounds.head();
+              return bounds;
             });
   }
 
   /**
    * A subscription's first ID, and the rollback notice that precedes its messages, if any.
    *
-   * @param currentHead see {@link #currentHead}; null if the start did not need a read barrier
+   * @param currentBounds see {@link #currentBounds}; null if the start did not need a read barrier
    */
   record ResolvedStart(
-      long firstId, @Nullable Long currentHead, @Nullable RollbackNotice rollback) {}
+      long firstId, @Nullable SubjectBounds currentBounds, @Nullable RollbackNotice rollback) {}
 
   record RollbackNotice(long headId, long pointMillis) {}
 

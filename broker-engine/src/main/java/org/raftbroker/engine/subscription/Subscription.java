@@ -1,5 +1,6 @@
 package org.raftbroker.engine.subscription;
 
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -8,7 +9,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.SubscribedSubject.RollbackNotice;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.raft.read.SubjectBounds;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.FairLimiter;
@@ -47,12 +50,18 @@ public final class Subscription {
   enum For {
     CLIENT,
     CLIENT_WITH_PROGRESS,
-    /** A client whose stream ends once it has caught up. */
+    /** A client whose stream ends once it has caught up, or fails at a gap. */
     READER,
+    /** A reader that skips expired and removed messages. */
+    SKIPPING_READER,
     /**
      * A peer node. It receives progress frames; broadcasts reach it independently of subscriptions.
      */
-    NODE
+    NODE;
+
+    boolean isReader() {
+      return this == READER || this == SKIPPING_READER;
+    }
   }
 
   private enum CatchUp {
@@ -83,6 +92,10 @@ public final class Subscription {
   private long lastSeenId;
   private CatchUp catchUp;
   private long targetId;
+  private long targetMessageId;
+  // A reader must deliver every message from this ID on. No ID is required before the first
+  // message, unless the reader starts at an ID.
+  private long requiredId;
   // The last target whose message was replaced before it was sent; 0 if none.
   private long replacedId;
   private int readBytes;
@@ -93,20 +106,25 @@ public final class Subscription {
 
   Subscription(
       SubscribedSubject subject,
+      Start from,
       SubscribedSubject.ResolvedStart start,
-      long fromMillis,
       For whom,
       Outbound outbound,
       DeliveryContext context) {
-    boolean reportsProgress = whom == For.CLIENT_WITH_PROGRESS || whom == For.READER;
+    boolean reportsProgress = whom == For.CLIENT_WITH_PROGRESS || whom.isReader();
     this.subject = subject;
     this.nextId = start.firstId();
     this.pendingRollback = reportsProgress ? start.rollback() : null;
-    Long head = start.currentHead();
+    SubjectBounds bounds = start.currentBounds();
     this.catchUp =
-        !reportsProgress ? CatchUp.DONE : head == null ? CatchUp.NEEDS_TARGET : CatchUp.HAS_TARGET;
-    this.targetId = head == null ? 0 : head;
-    this.fromMillis = fromMillis;
+        !reportsProgress
+            ? CatchUp.DONE
+            : bounds == null ? CatchUp.NEEDS_TARGET : CatchUp.HAS_TARGET;
+    this.targetId = bounds == null ? 0 : bounds.head();
+    this.targetMessageId = bounds == null ? 0 : bounds.lastMessageId();
+    this.requiredId = from instanceof Start.FromId first ? first.id() : Long.MAX_VALUE;
+    // Also filter by publish time, because a start ID cannot express a start time in the future.
+    this.fromMillis = from instanceof Start.FromTime time ? time.millis() : 0;
     this.whom = whom;
     this.progressDue = whom == For.NODE;
     this.outbound = outbound;
@@ -127,21 +145,22 @@ public final class Subscription {
     catchUp = meanwhile;
     var unused =
         subject
-            .currentHead()
-            .whenComplete((head, failure) -> onExecutor(() -> onTarget(head, failure)));
+            .currentBounds()
+            .whenComplete((bounds, failure) -> onExecutor(() -> onTarget(bounds, failure)));
   }
 
-  private void onTarget(@Nullable Long head, Throwable failure) {
-    if (head == null && whom == For.READER) {
+  private void onTarget(@Nullable SubjectBounds bounds, Throwable failure) {
+    if (bounds == null && whom.isReader()) {
       end(subject.rejection(failure));
-    } else if (head == null) {
+    } else if (bounds == null) {
       catchUp = CatchUp.NEEDS_TARGET;
       progressDue = true;
-    } else if (head < lastSeenId && catchUp != CatchUp.PAUSED) {
+    } else if (bounds.head() < lastSeenId && catchUp != CatchUp.PAUSED) {
       findTarget(CatchUp.PAUSED); // the last message sent may be inside an append
     } else {
       catchUp = CatchUp.HAS_TARGET;
-      targetId = Math.max(head, lastSeenId); // retention may have forgotten the subject
+      targetMessageId = Math.max(targetMessageId, bounds.lastMessageId());
+      targetId = Math.max(bounds.head(), lastSeenId); // retention may have forgotten the subject
     }
     drain();
   }
@@ -155,12 +174,34 @@ public final class Subscription {
     return replacedId > 0 && lastSeenId > replacedId;
   }
 
+  /** Ends a read that lacks a message up to the given one, and returns whether it did so. */
+  private boolean failIfMissing(long messageId) {
+    if (whom != For.READER || messageId < requiredId) {
+      return false;
+    }
+    String missing =
+        messageId == requiredId
+            ? "message " + messageId
+            : "messages %s to %s".formatted(requiredId, messageId);
+    end(
+        new BrokerException(
+            Reason.MESSAGE_REMOVED,
+            "the read of \"%s\" is incomplete, because %s expired or %s removed; start after ID %s, or read with the option to skip removed messages"
+                .formatted(
+                    subject.subject, missing, messageId == requiredId ? "was" : "were", messageId),
+            Map.of("fromId", Long.toString(requiredId), "toId", Long.toString(messageId))));
+    return true;
+  }
+
   private void reportCaughtUp() {
+    if (failIfMissing(targetMessageId)) {
+      return;
+    }
     catchUp = CatchUp.DONE;
     progressDue = false;
     outbound.sendProgress(targetId, true);
     outbound.flush();
-    if (whom != For.READER) {
+    if (!whom.isReader()) {
       drainLater();
     } else if (cancel()) {
       outbound.complete();
@@ -427,8 +468,8 @@ public final class Subscription {
 
     /**
      * Sends a message, or skips it if it precedes the start time or has expired; returns false if
-     * there is not enough memory to send it, or if the subscription must first report that it has
-     * caught up.
+     * the read has failed, if there is not enough memory to send the message, or if the
+     * subscription must first report that it has caught up.
      */
     boolean take(StoredMessage message) {
       if (isAfterTarget(message.id())
@@ -446,11 +487,15 @@ public final class Subscription {
         fromMillis = 0; // log time never decreases
       }
       if (fromMillis == 0 && !message.isExpiredAt(nowMillis)) {
+        if (whom == For.READER && failIfMissing(MessageFrame.previousId(message.frame()))) {
+          return false;
+        }
         if (!outbound.hasRoomFor(message)) {
           stalled = true;
           return false;
         }
         outbound.send(message);
+        requiredId = message.id() + 1;
         sent++;
         bytes += message.frame().length;
       }

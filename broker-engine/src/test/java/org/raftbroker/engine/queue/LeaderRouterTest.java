@@ -25,9 +25,9 @@ import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.read.ShardQueries;
 import org.raftbroker.storage.Outcome;
 
 class LeaderRouterTest {

@@ -118,11 +118,12 @@ final class PacerTest {
   @ParameterizedTest
   @CsvSource({"3001, 0, BATCH_INVALID, 3000", "1, 300001, BODY_TOO_LARGE, 300000"})
   void rejectsACallThatCanNeverPass(int messages, int bytes, Reason reason, int most) {
-    pacer.requirePayable(GREEDY, cost(3_000, 300_000), Duration.ofHours(1));
+    pacer.requirePayable(GREEDY, cost(3_000, 300_000), Duration.ofSeconds(30));
+    pacer.requirePayable(GREEDY, cost(messages, bytes), Duration.ofHours(1));
 
     assertThatThrownBy(
-            () -> pacer.requirePayable(GREEDY, cost(messages, bytes), Duration.ofHours(1)))
-        .hasMessageContaining("send at most " + most + " per call")
+            () -> pacer.requirePayable(GREEDY, cost(messages, bytes), Duration.ofSeconds(30)))
+        .hasMessageContaining("send at most " + most + " at a time")
         .extracting(BrokerException::reasonOf)
         .isEqualTo(reason);
   }

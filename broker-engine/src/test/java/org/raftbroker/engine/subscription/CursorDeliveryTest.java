@@ -33,6 +33,7 @@ import org.raftbroker.engine.subscription.ReceivingClient.Progressed;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
@@ -145,6 +146,42 @@ final class CursorDeliveryTest {
     assertThat(delivery.subscribedSubjects()).isZero();
   }
 
+  /** Regression test: the read ended normally, without the removed messages. */
+  @ParameterizedTest
+  @CsvSource({"3, 2, 3", "5, 2, 5"})
+  void readFailsIfMessagesAreRemovedAheadOfIt(long purgedId, String fromId, String toId) {
+    publish(ORDERS, 5);
+    var reader =
+        ReceivingClient.fast(loop)
+            .withoutRoomFor(2)
+            .read(delivery, ORDERS, new Start.Earliest(), false);
+    reader.awaitReceived(1);
+
+    replica.apply(Command.purgeSubject(ORDERS, purgedId));
+    reader.allow(ReceivingClient.ALL);
+
+    assertThat(reader.awaitEnd().reason()).isEqualTo(Reason.MESSAGE_REMOVED);
+    assertThat(reader.awaitEnd().metadata()).isEqualTo(Map.of("fromId", fromId, "toId", toId));
+    assertThat(reader.ids()).containsExactly(1);
+  }
+
+  @Test
+  void readAcceptsReservedIdsAndRemovalsBeforeItsStart() {
+    publish(ORDERS, 2);
+    replica.apply(Command.purgeSubject(ORDERS, 1));
+    replica.apply(Command.reserveIds(ORDERS, 2));
+    publish(ORDERS, 1);
+    replica.apply(Command.reserveIds(ORDERS, 2));
+
+    for (Start start : List.of(new Start.Earliest(), new Start.FromId(2))) {
+      var reader = ReceivingClient.fast(loop).read(delivery, ORDERS, start, false);
+      reader.awaitComplete();
+      assertThat(reader.ids()).containsExactly(2, 5);
+    }
+    var early = ReceivingClient.fast(loop).read(delivery, ORDERS, new Start.FromId(1), false);
+    assertThat(early.awaitEnd().metadata()).containsEntry("toId", "1");
+  }
+
   @Test
   void readIgnoresBroadcastsAndNeedsAQuorum() {
     publish(ORDERS, 3);
@@ -156,7 +193,7 @@ final class CursorDeliveryTest {
 
     replica.loseMajority();
 
-    assertThat(reasonOf(delivery.read(ORDERS, new Start.Earliest(), reader)))
+    assertThat(reasonOf(delivery.read(ORDERS, new Start.Earliest(), false, reader)))
         .isEqualTo(Reason.NO_QUORUM);
   }
 
@@ -807,11 +844,11 @@ final class CursorDeliveryTest {
 
   private void publishExpiring(Subject subject, int seconds) {
     ByteString body = ByteString.copyFromUtf8("soon gone");
-    replica.shard.publish(List.of(new NewMessage(subject, body, seconds, Map.of(), null))).join();
+    replica.shard.publish(List.of(NewMessages.of(subject, body, seconds, Map.of(), null))).join();
   }
 
   private static NewMessage message(Subject subject, int bodyBytes) {
-    return new NewMessage(subject, ByteString.copyFrom(new byte[bodyBytes]), 0, Map.of(), null);
+    return NewMessages.of(subject, ByteString.copyFrom(new byte[bodyBytes]), 0, Map.of(), null);
   }
 
   private static long[] ids(long from, long to) {

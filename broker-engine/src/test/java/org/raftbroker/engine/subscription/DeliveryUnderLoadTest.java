@@ -27,6 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.time.SystemScheduler;
 
@@ -162,7 +163,7 @@ final class DeliveryUnderLoadTest {
     private NewMessage message(Subject subject) {
       ids(subject).add(progress(subject).asked.incrementAndGet());
       int bytes = random.nextInt(100) == 0 ? 20 * KIB : random.nextInt(400);
-      return new NewMessage(subject, ByteString.copyFrom(new byte[bytes]), 0, Map.of(), null);
+      return NewMessages.of(subject, ByteString.copyFrom(new byte[bytes]), 0, Map.of(), null);
     }
 
     private Subject anySubject() {

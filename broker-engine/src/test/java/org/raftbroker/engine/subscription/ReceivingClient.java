@@ -88,7 +88,11 @@ public final class ReceivingClient implements Outbound {
   }
 
   ReceivingClient read(Delivery delivery, Subject subject, Start start) {
-    subscription = delivery.read(subject, start, this).join();
+    return read(delivery, subject, start, true);
+  }
+
+  ReceivingClient read(Delivery delivery, Subject subject, Start start, boolean skipsRemoved) {
+    subscription = delivery.read(subject, start, skipsRemoved, this).join();
     return this;
   }
 

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
@@ -270,7 +270,7 @@ final class SubjectTailTest {
 
   private static StoredMessage message(long id, long previousId, int bodyBytes) {
     var body = ByteString.copyFrom(new byte[bodyBytes]);
-    var content = new NewMessage(ORDERS, body, 0, Map.of(), null);
+    var content = NewMessages.of(ORDERS, body, 0, Map.of(), null);
     byte[] frame = MessageFrame.encode(content, id, 1_700_000_000_000L, 0, previousId, 1);
     return new StoredMessage(ORDERS, id, 0, frame);
   }

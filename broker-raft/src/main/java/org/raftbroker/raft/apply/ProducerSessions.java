@@ -58,7 +58,7 @@ final class ProducerSessions {
       origin = OriginState.NEW;
     }
     if (submission.sequence() <= origin.lastSequence()) {
-      Outcome before = origin.outcomes().get(submission.sequence());
+      Outcome before = origin.outcome(submission.sequence());
       return before == null ? Outcome.OUT_OF_ORDER : before;
     }
     if (submission.sequence() > origin.lastSequence() + 1) {

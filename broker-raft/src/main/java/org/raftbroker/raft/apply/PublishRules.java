@@ -7,9 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.ContentHash;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -23,7 +25,10 @@ import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 
-/** Assigns IDs to one entry's publishes and reservations, and checks their idempotency keys. */
+/**
+ * Assigns IDs to one entry's publishes and reservations, and checks their idempotency keys and
+ * publisher epochs.
+ */
 final class PublishRules {
   final List<StoredMessage> messages = new ArrayList<>();
 
@@ -37,8 +42,14 @@ final class PublishRules {
   Outcome append(AppendBatch batch) {
     long[] ids = new long[batch.messages().size()];
     List<Integer> reused = new ArrayList<>(0);
+    Publisher admitted = Publisher.NONE;
     for (int i = 0; i < ids.length; i++) {
       NewMessage message = batch.messages().get(i);
+      if (!message.publisher().equals(admitted) && !admit(message.publisher())) {
+        ids[i] = Outcome.FENCED;
+        continue;
+      }
+      admitted = message.publisher();
       Idempotency idempotency = message.idempotency();
       if (idempotency == null) {
         ids[i] = append(message);
@@ -52,11 +63,7 @@ final class PublishRules {
         if (ids[i] < 0) {
           continue; // rejected: the idempotency key remains unused
         }
-        long forgottenAt =
-            edits.nowMillis + Duration.ofSeconds(idempotency.windowSeconds()).toMillis();
-        keys.put(
-            name,
-            new NewKey(name.subject(), name.key(), new KeyState(ids[i], contentHash, forgottenAt)));
+        put(name, ids[i], contentHash, idempotency.windowSeconds());
       } else {
         ids[i] = known.id();
         if (known.contentHash() != contentHash) {
@@ -65,6 +72,29 @@ final class PublishRules {
       }
     }
     return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
+  }
+
+  /**
+   * Returns false if the publisher has a later epoch, and otherwise records this one. An epoch is
+   * stored as a key of the shard, so it expires like an idempotency key.
+   */
+  private boolean admit(Publisher publisher) {
+    if (publisher.isNone()) {
+      return true;
+    }
+    KeyName name = new KeyName(null, "publisher " + Long.toHexString(publisher.id()));
+    KeyState known = key(name);
+    long latest = known == null ? 0 : known.id();
+    if (publisher.epoch() > latest) {
+      put(name, publisher.epoch(), 0, publisher.windowSeconds());
+    }
+    return publisher.epoch() >= latest;
+  }
+
+  private void put(KeyName name, long id, long contentHash, int windowSeconds) {
+    long forgottenAt = edits.nowMillis + Duration.ofSeconds(windowSeconds).toMillis();
+    keys.put(
+        name, new NewKey(name.subject(), name.key(), new KeyState(id, contentHash, forgottenAt)));
   }
 
   /** Stores a message or a whole append. Returns the last ID, or {@link Outcome#unexpected}. */
@@ -102,7 +132,7 @@ final class PublishRules {
     boolean holds =
         message.expectedLastKey().isEmpty()
             ? expectedId == state.head().messageId() || isReservedId
-            : hasKey(subject, state.head().messageId(), message.expectedLastKey());
+            : isPredecessor(state.head().messageId(), message);
     if (holds) {
       return OptionalLong.empty();
     }
@@ -113,9 +143,10 @@ final class PublishRules {
     return OptionalLong.of(state.head().messageId());
   }
 
-  private boolean hasKey(Subject subject, long id, String key) {
-    KeyState known = key(new KeyName(subject, key));
-    return known != null && known.id() == id;
+  private boolean isPredecessor(long id, NewMessage chained) {
+    KeyState known = key(new KeyName(chained.subject(), chained.expectedLastKey()));
+    Long hash = chained.expectedLastHash();
+    return known != null && known.id() == id && (hash == null || hash == known.contentHash());
   }
 
   private long store(NewMessage message) {
@@ -216,5 +247,5 @@ final class PublishRules {
     return List.copyOf(keys.values());
   }
 
-  private record KeyName(Subject subject, String key) {}
+  private record KeyName(@Nullable Subject subject, String key) {}
 }

@@ -12,6 +12,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -264,7 +265,16 @@ final class StepRules {
     headers.putIfAbsent(Group.RESENT_FROM, Long.toString(letter.getId()));
     byte[] frame =
         MessageFrame.encode(
-            new NewMessage(subject, letter.getBody(), 0, headers, null),
+            new NewMessage(
+                subject,
+                letter.getBody(),
+                0,
+                headers,
+                null,
+                NewMessage.ANY_HEAD,
+                0,
+                List.of(),
+                Publisher.NONE),
             id,
             staysInPlace ? letter.getPublishedAtMillis() : edits.nowMillis,
             0,

@@ -20,7 +20,6 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.BackupSource;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;

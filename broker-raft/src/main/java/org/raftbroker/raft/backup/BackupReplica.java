@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /** A local replica, as {@link BackupReader} sees it. Implementations must be thread-safe. */

@@ -19,6 +19,7 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -30,6 +31,7 @@ import org.raftbroker.proto.log.LogIdRange;
 import org.raftbroker.proto.log.LogMessage;
 import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
+import org.raftbroker.proto.log.LogPublisher;
 import org.raftbroker.proto.log.LogReplaceGroup;
 import org.raftbroker.proto.log.LogSettings;
 import org.raftbroker.proto.log.LogStep;
@@ -65,11 +67,14 @@ public final class CommandCodec {
    * separately.
    */
   public static byte[] encodeEntry(long leaderTimeMillis, List<Submission> submissions) {
-    return LogEntry.newBuilder()
-        .setLeaderTimeMillis(leaderTimeMillis)
-        .addAllSubmissions(submissions.stream().map(CommandCodec::toProto).toList())
-        .build()
-        .toByteArray();
+    return toProto(leaderTimeMillis, submissions).toByteArray();
+  }
+
+  /** Like {@link #encodeEntry}, but does not copy the bodies yet. */
+  public static LogEntry toProto(long leaderTimeMillis, List<Submission> submissions) {
+    LogEntry.Builder entry = LogEntry.newBuilder().setLeaderTimeMillis(leaderTimeMillis);
+    submissions.forEach(submission -> entry.addSubmissions(toProto(submission)));
+    return entry.build();
   }
 
   /**
@@ -103,9 +108,9 @@ public final class CommandCodec {
   }
 
   public static LogSubmissions toProto(List<Submission> submissions) {
-    return LogSubmissions.newBuilder()
-        .addAllSubmissions(submissions.stream().map(CommandCodec::toProto).toList())
-        .build();
+    LogSubmissions.Builder proto = LogSubmissions.newBuilder();
+    submissions.forEach(submission -> proto.addSubmissions(toProto(submission)));
+    return proto.build();
   }
 
   /** Decodes submissions; throws if a newer version wrote them. */
@@ -136,9 +141,7 @@ public final class CommandCodec {
             .setSequence(submission.sequence());
     Command command = submission.command();
     if (command instanceof AppendBatch batch) {
-      proto
-          .getAppendBatchBuilder()
-          .addAllMessages(batch.messages().stream().map(CommandCodec::toProto).toList());
+      addMessages(batch, proto.getAppendBatchBuilder());
     } else if (command instanceof CommandBatch batch) {
       proto.setCommandBatch(
           toProto(
@@ -309,8 +312,13 @@ public final class CommandCodec {
 
   private static AppendBatch appendBatch(LogAppendBatch proto, Map<String, Subject> subjects) {
     List<NewMessage> messages = new ArrayList<>(proto.getMessagesCount());
+    Publisher publisher = Publisher.NONE;
     for (LogMessage message : proto.getMessagesList()) {
-      messages.add(message(known(message), subjects));
+      if (message.hasPublisher()) {
+        LogPublisher next = known(message.getPublisher());
+        publisher = new Publisher(next.getId(), next.getEpoch(), next.getWindowSeconds());
+      }
+      messages.add(message(known(message), publisher, subjects));
     }
     return new AppendBatch(messages);
   }
@@ -408,7 +416,24 @@ public final class CommandCodec {
         "it was written by a newer version of RaftBroker; upgrade this node to read it");
   }
 
-  private static LogMessage toProto(NewMessage message) {
+  /** Names a publisher only where it changes, because most messages arrive in long runs. */
+  private static void addMessages(AppendBatch batch, LogAppendBatch.Builder proto) {
+    Publisher previous = Publisher.NONE;
+    for (NewMessage message : batch.messages()) {
+      LogMessage.Builder next = toProto(message);
+      if (!message.publisher().equals(previous)) {
+        previous = message.publisher();
+        next.setPublisher(
+            LogPublisher.newBuilder()
+                .setId(previous.id())
+                .setEpoch(previous.epoch())
+                .setWindowSeconds(previous.windowSeconds()));
+      }
+      proto.addMessages(next);
+    }
+  }
+
+  private static LogMessage.Builder toProto(NewMessage message) {
     LogMessage.Builder proto =
         LogMessage.newBuilder()
             .setSubject(message.subject().name())
@@ -427,14 +452,16 @@ public final class CommandCodec {
           .setIdempotencyKey(idempotency.key())
           .setIdempotencySeconds(idempotency.windowSeconds())
           .setExpectedLastKey(idempotency.expectedLastKey());
+      ifGiven(idempotency.expectedLastHash(), proto::setExpectedLastHash);
     }
     for (NewMessage next : message.rest()) {
       proto.addRestBuilder().setBody(next.body()).putAllHeaders(next.headers());
     }
-    return proto.build();
+    return proto;
   }
 
-  private static NewMessage message(LogMessage proto, Map<String, Subject> subjects) {
+  private static NewMessage message(
+      LogMessage proto, Publisher publisher, Map<String, Subject> subjects) {
     String key = proto.getIdempotencyKey();
     NewMessage first =
         new NewMessage(
@@ -444,9 +471,15 @@ public final class CommandCodec {
             proto.getHeadersCount() == 0 ? Map.of() : proto.getHeadersMap(),
             key.isEmpty()
                 ? null
-                : new Idempotency(key, proto.getIdempotencySeconds(), proto.getExpectedLastKey()),
+                : new Idempotency(
+                    key,
+                    proto.getIdempotencySeconds(),
+                    proto.getExpectedLastKey(),
+                    proto.hasExpectedLastHash() ? proto.getExpectedLastHash() : null),
             proto.hasExpectedLastId() ? proto.getExpectedLastId() : NewMessage.ANY_HEAD,
-            proto.getDeliverAfterMillis());
+            proto.getDeliverAfterMillis(),
+            List.of(),
+            publisher);
     return proto.getRestCount() == 0
         ? first
         : first.followedBy(

@@ -16,10 +16,10 @@ import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.backup.BackupReplica;
 import org.raftbroker.raft.backup.LogReaders;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.consensus.RaftReplica;
 import org.raftbroker.raft.replica.BootstrapRecord;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.Quarantine;
@@ -29,6 +29,7 @@ import org.raftbroker.raft.replica.Scrubber;
 import org.raftbroker.raft.replica.StoreDirectory;
 import org.raftbroker.raft.retention.ExpiryTask;
 import org.raftbroker.raft.staging.ReplicaCloner;
+import org.raftbroker.raft.write.CommitObserver;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.GuardedReader;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -44,7 +45,7 @@ import org.slf4j.LoggerFactory;
  */
 public abstract class ManagedReplica
     implements ControlledReplica,
-        ReplicatedShard.Replica,
+        RaftReplica,
         ReplicaHealth.Replica,
         Scrubber.Replica,
         BackupReplica {
@@ -79,7 +80,8 @@ public abstract class ManagedReplica
       RocksStores stores,
       ReplicaCloner splits,
       Scheduler timer,
-      long stallMillis) {}
+      long stallMillis,
+      CommitObserver observer) {}
 
   @SuppressWarnings(
       "this-escape") // the collaborators call no method of the subclass until the replica starts

@@ -10,6 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.time.BackgroundTask;
@@ -72,11 +73,13 @@ public final class Disk implements AutoCloseable {
     }
   }
 
-  public void start(Scheduler scheduler) {
+  /** Starts monitoring. {@code onProbed} receives the duration of each probe, in nanoseconds. */
+  public void start(Scheduler scheduler, LongConsumer onProbed) {
     Scheduler forked = scheduler.fork("disk", 2);
     threads = forked;
     measureLater(forked, forked.tasks().register("disk-space"));
-    forked.repeat("disk-probe", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), this::probe);
+    forked.repeat(
+        "disk-probe", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), () -> probe(onProbed));
   }
 
   private void measureLater(Scheduler scheduler, BackgroundTask task) {
@@ -104,7 +107,7 @@ public final class Disk implements AutoCloseable {
     ballast.adjust(freeBytes, millisSinceLast);
   }
 
-  private void probe() throws IOException {
+  private void probe(LongConsumer onProbed) throws IOException {
     long step = probeSteps;
     probeSteps = step + 1;
     long beganNanos = System.nanoTime();
@@ -113,8 +116,9 @@ public final class Disk implements AutoCloseable {
       file.write(ByteBuffer.allocate(Long.BYTES).putLong(0, step));
       file.force(false);
     } finally {
-      probeMillis[(int) (step / 2 % PROBES)] =
-          TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
+      long nanos = System.nanoTime() - beganNanos;
+      onProbed.accept(nanos);
+      probeMillis[(int) (step / 2 % PROBES)] = TimeUnit.NANOSECONDS.toMillis(nanos);
       long[] sorted = Arrays.stream(probeMillis).sorted().toArray();
       fastestMillis = sorted[0];
       typicalMillis = sorted[PROBES / 2];

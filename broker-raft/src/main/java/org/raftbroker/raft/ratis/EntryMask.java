@@ -1,5 +1,8 @@
 package org.raftbroker.raft.ratis;
 
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
+import java.io.IOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -21,11 +24,16 @@ final class EntryMask {
 
   private EntryMask() {}
 
-  static byte[] hide(byte[] entry) {
+  /** Serializes and masks an entry, copying its bodies only once. */
+  static byte[] hide(MessageLite entry) {
     long seed = ThreadLocalRandom.current().nextLong() | 1; // xorshift needs a non-zero seed
-    byte[] masked = new byte[Long.BYTES + entry.length];
+    byte[] masked = new byte[Long.BYTES + entry.getSerializedSize()];
     LONG.set(masked, 0, seed);
-    System.arraycopy(entry, 0, masked, Long.BYTES, entry.length);
+    try {
+      entry.writeTo(CodedOutputStream.newInstance(masked, Long.BYTES, masked.length - Long.BYTES));
+    } catch (IOException e) {
+      throw new IllegalStateException("encoded entry size does not match the computed size", e);
+    }
     combine(masked, seed);
     return masked;
   }

@@ -7,7 +7,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;

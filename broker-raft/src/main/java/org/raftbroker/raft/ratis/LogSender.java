@@ -286,10 +286,15 @@ final class LogSender extends LogAppenderBase {
     int entries = request.getEntriesCount();
     long pauseNanos = System.nanoTime() - lastWrittenNanos;
     getFollower().updateLastRpcSendTime(entries == 0);
+    long sentNanos = System.nanoTime();
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(call(RaftMethod.APPEND, request));
     notifiedIndex = Math.max(notifiedIndex, request.getLeaderCommit());
     if (entries > 0) {
+      replica
+          .host
+          .observer()
+          .onReplicated(getFollowerId().toString(), System.nanoTime() - sentNanos);
       expectNextEntry(pauseNanos);
       lastSent = TermIndex.valueOf(request.getEntries(entries - 1));
     }
@@ -443,7 +448,11 @@ final class LogSender extends LogAppenderBase {
   private byte[] call(RaftMethod method, MessageLite request) throws IOException {
     byte[] response =
         connection()
-            .call(method.number, request.toByteArray(), getFollower()::updateLastRpcResponseTime);
+            .call(
+                method.number,
+                request.getSerializedSize(),
+                request::writeTo,
+                getFollower()::updateLastRpcResponseTime);
     getFollower().updateLastRpcResponseTime();
     return response;
   }

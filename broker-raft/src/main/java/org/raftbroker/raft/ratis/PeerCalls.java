@@ -1,6 +1,8 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +39,13 @@ record PeerCalls(
     if (address == null) {
       throw new IOException("the address of " + id + " is unknown");
     }
-    return RpcConnection.open(id.toString(), addresses.endpoint(address).toString(), credentials);
+    Address endpoint = addresses.endpoint(address);
+    try {
+      return RpcConnection.open(id.toString(), endpoint.toString(), credentials);
+    } catch (SocketException | SocketTimeoutException e) {
+      addresses.moveOnFrom(address, endpoint);
+      throw new IOException(e.getMessage() + " (" + endpoint + ")", e);
+    }
   }
 
   /** Makes an idempotent call. A rejection is thrown as an {@link IOException}. */

@@ -18,7 +18,7 @@ record Proposal(long leaderTimeMillis, List<Submission> submissions, ByteString 
         leaderTimeMillis,
         List.copyOf(submissions),
         UnsafeByteOperations.unsafeWrap(
-            EntryMask.hide(CommandCodec.encodeEntry(leaderTimeMillis, submissions))));
+            EntryMask.hide(CommandCodec.toProto(leaderTimeMillis, submissions))));
   }
 
   @Override

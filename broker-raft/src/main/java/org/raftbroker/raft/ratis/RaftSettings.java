@@ -13,7 +13,7 @@ import org.apache.ratis.server.RaftServerConfigKeys.Read;
 import org.apache.ratis.server.RaftServerConfigKeys.Snapshot;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 /**
  * Translates our configuration into Ratis properties. Several of Ratis' defaults would break the
@@ -122,8 +122,9 @@ final class RaftSettings {
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, timeout.multiply(2));
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);
     // Expire Ratis' retry cache quickly. It is unused, because producer sessions deduplicate
-    // submissions and Ratis sees every entry as a new request.
-    RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
+    // submissions and Ratis sees every entry as a new request. Its entries would otherwise survive
+    // young collections.
+    RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_MILLISECOND);
     assertSafe(properties);
     return properties;
   }

@@ -15,9 +15,9 @@ import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.RaftState;
-import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicatedLog;
 import org.raftbroker.storage.Outcome;
 
 /**

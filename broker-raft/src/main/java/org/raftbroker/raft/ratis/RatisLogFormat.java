@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.raftbroker.proto.cluster.DiskReport;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.staging.LogFormat;

@@ -5,6 +5,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -36,20 +37,17 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.BackupSource;
-import org.raftbroker.raft.CommitObserver;
-import org.raftbroker.raft.ForwardedSubmissions;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.backup.BackupReader;
+import org.raftbroker.raft.backup.BackupSource;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
 import org.raftbroker.raft.control.ManagedReplica;
 import org.raftbroker.raft.control.ShardMaintenance;
 import org.raftbroker.raft.health.Disk;
@@ -60,6 +58,9 @@ import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.raft.transfer.CatchUpThrottle;
 import org.raftbroker.raft.transfer.SnapshotDownload;
 import org.raftbroker.raft.transfer.SnapshotReservations;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.ForwardedSubmissions;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.DaemonThreads;
 import org.raftbroker.time.Scheduler;
@@ -84,6 +85,7 @@ public final class RatisNode implements AutoCloseable {
   private final RaftServer server;
   private final Scheduler timer;
   private final Scheduler diskReads;
+  private final CommitObserver observer;
   private final ExecutorService responses =
       Executors.newFixedThreadPool(2, new DaemonThreads("raft-answers"));
   final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
@@ -161,7 +163,9 @@ public final class RatisNode implements AutoCloseable {
     this.splits =
         new ReplicaCloner(data, stores, new RatisLogFormat(), settings.selfId, new OwnShards());
     var host =
-        new ManagedReplica.Host(settings.selfId, data, stores, splits, timer, shared.stallMillis());
+        new ManagedReplica.Host(
+            settings.selfId, data, stores, splits, timer, shared.stallMillis(), observer);
+    this.observer = observer;
     Disk disk = data.diskMonitor();
     this.transfers =
         new SnapshotDownload.Context(
@@ -337,7 +341,7 @@ public final class RatisNode implements AutoCloseable {
     this.listener = listener;
     List<RatisReplica> onDisk = List.copyOf(replicas);
     shards.watch(shard -> replicas.get(shard.number()).listen(listener));
-    data.diskMonitor().start(timer);
+    data.diskMonitor().start(timer, observer::onDiskProbed);
     // Start replicas before the server listens, because Ratis fails a replica that receives entries
     // while it starts.
     onDisk.forEach(replica -> replica.start(listener));
@@ -477,6 +481,15 @@ public final class RatisNode implements AutoCloseable {
 
   public ReplicatedShards shards() {
     return shards;
+  }
+
+  /** Returns a message if this node's disk is much slower than that of a peer, or null. */
+  public @Nullable String slowDisk() {
+    return replicas.stream()
+        .map(replica -> replica.health().slowDisk())
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElse(null);
   }
 
   /** Returns the free disk space in excess of the reserve, in bytes. */

@@ -4,7 +4,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.CatchUpStatus;
+import org.raftbroker.raft.consensus.CatchUpStatus;
 
 /**
  * Derives a follower's {@link CatchUpStatus} from its leader's reports of what it lacks.

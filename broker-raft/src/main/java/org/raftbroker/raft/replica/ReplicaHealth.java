@@ -9,6 +9,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.ShardHealth;
+import org.raftbroker.cluster.leadership.SlowDiskDetector;
 import org.raftbroker.cluster.leadership.SnapshotFit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.cluster.HealthReport;
@@ -48,10 +49,12 @@ public final class ReplicaHealth {
   // Accessed only by check().
   private final StallTimer writing;
   private final StallTimer applying;
+  private final SlowDiskDetector slowDiskDetector = new SlowDiskDetector();
 
   private volatile long stallMillis;
   private volatile HealthRequest fromLeader = HealthRequest.getDefaultInstance();
   private volatile @Nullable String impairment;
+  private volatile @Nullable String slowDisk;
   private volatile boolean yieldsLeadership;
   private volatile ShardHealth shard;
 
@@ -132,7 +135,16 @@ public final class ReplicaHealth {
     if (yieldsLeadership != hasYielded) {
       replica.reportServingState();
     }
-    return update();
+    ShardHealth updated = update();
+    HealthRequest leader = fromLeader;
+    slowDisk =
+        slowDiskDetector.observe(
+            disk.typicalMillis(),
+            leader.hasLeader()
+                ? List.of(Health.of(leader.getLeader()))
+                : updated.followers().values(),
+            nanoClock.getAsLong());
+    return updated;
   }
 
   private @Nullable String findImpairment() {
@@ -280,6 +292,11 @@ public final class ReplicaHealth {
   /** Returns whether half of the local disk's reserve has been consumed. */
   public boolean isNearlyFull() {
     return own(true).isNearlyFull();
+  }
+
+  /** See {@link SlowDiskDetector#observe}. */
+  public @Nullable String slowDisk() {
+    return slowDisk;
   }
 
   /** Returns why the replica cannot keep up, or null if it can. */

@@ -3,9 +3,9 @@ package org.raftbroker.raft.retention;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.storage.ShardReader;
 
 /**

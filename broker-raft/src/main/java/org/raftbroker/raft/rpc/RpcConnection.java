@@ -5,6 +5,7 @@ import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -37,6 +38,11 @@ public final class RpcConnection implements AutoCloseable {
   private final Socket socket;
   private final DataInputStream in;
   private final DataOutputStream out;
+
+  /** A request that writes itself, so that its bytes need not be gathered into one array. */
+  public interface Request {
+    void writeTo(OutputStream out) throws IOException;
+  }
 
   private RpcConnection(Socket socket) throws IOException {
     this.socket = socket;
@@ -73,18 +79,25 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
+  /** Like {@link #call(int, int, Request, Runnable)}, for an encoded request. */
+  public byte[] call(int method, byte[] request, Runnable onKeepalive) throws IOException {
+    return call(method, request.length, target -> target.write(request), onKeepalive);
+  }
+
   /**
    * Sends a request and waits for the response, for as long as the peer sends keepalives.
    *
+   * @param bytes the exact number of bytes that the request writes
    * @param onKeepalive called for each keepalive, and whenever a slow write of the request makes
    *     progress
    * @throws RejectedException if the peer rejects the call; the connection remains usable
    * @throws IOException if the connection failed, or the peer sent nothing for two seconds or did
    *     not accept the request within 30 seconds; the connection is then closed
    */
-  public byte[] call(int method, byte[] request, Runnable onKeepalive) throws IOException {
+  public byte[] call(int method, int bytes, Request request, Runnable onKeepalive)
+      throws IOException {
     try {
-      write(method, request, onKeepalive);
+      write(method, bytes, request, onKeepalive);
       while (true) {
         byte[] response = new byte[in.readInt()];
         int kind = in.readByte();
@@ -107,9 +120,10 @@ public final class RpcConnection implements AutoCloseable {
   }
 
   /** Writes a request. Closes the connection if writing a large request times out. */
-  private void write(int method, byte[] request, Runnable onProgress) throws IOException {
+  private void write(int method, int bytes, Request request, Runnable onProgress)
+      throws IOException {
     CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
-    if (request.length > BUFFER_BYTES) {
+    if (bytes > BUFFER_BYTES) {
       // Enforce the timeout with a timer, because sockets have no write timeout and TCP gives up
       // only after 15 minutes.
       var unused =
@@ -123,20 +137,46 @@ public final class RpcConnection implements AutoCloseable {
                   });
     }
     try {
-      out.writeInt(request.length);
+      out.writeInt(bytes);
       out.writeByte(method);
-      long slowAtNanos =
-          System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(RpcServer.KEEPALIVE_MILLIS);
-      for (int offset = 0; offset < request.length; offset += RpcServer.CHUNK_BYTES) {
-        // Ignore early progress, because the send buffer accepts data even if the peer is dead.
-        if (offset > 0 && System.nanoTime() - slowAtNanos > 0) {
-          onProgress.run();
-        }
-        out.write(request, offset, Math.min(RpcServer.CHUNK_BYTES, request.length - offset));
-      }
+      request.writeTo(new ChunkedOutput(onProgress));
       out.flush();
     } finally {
       written.complete(null);
+    }
+  }
+
+  /** Reports progress after each {@link RpcServer#CHUNK_BYTES} of a slow request. */
+  private final class ChunkedOutput extends OutputStream {
+    private final Runnable onProgress;
+    private final long slowAtNanos =
+        System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(RpcServer.KEEPALIVE_MILLIS);
+    private int leftInChunk = RpcServer.CHUNK_BYTES;
+
+    ChunkedOutput(Runnable onProgress) {
+      this.onProgress = onProgress;
+    }
+
+    @Override
+    public void write(int value) throws IOException {
+      write(new byte[] {(byte) value}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      for (int done = 0; done < length; ) {
+        if (leftInChunk == 0) {
+          leftInChunk = RpcServer.CHUNK_BYTES;
+          // Ignore early progress, because the send buffer accepts data even if the peer is dead.
+          if (System.nanoTime() - slowAtNanos > 0) {
+            onProgress.run();
+          }
+        }
+        int part = Math.min(leftInChunk, length - done);
+        out.write(bytes, offset + done, part);
+        done += part;
+        leftInChunk -= part;
+      }
     }
   }
 

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.raftbroker.proto.cluster.DiskReport;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /**

@@ -24,6 +24,7 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -608,7 +609,7 @@ final class ApplierTest {
   }
 
   private static NewMessage on(Subject subject, NewMessage content) {
-    return new NewMessage(
+    return NewMessages.of(
         subject,
         content.body(),
         content.expirationSeconds(),
@@ -622,7 +623,7 @@ final class ApplierTest {
       int expirationSeconds,
       Map<String, String> headers,
       @Nullable Idempotency idempotency) {
-    return new NewMessage(
+    return NewMessages.of(
         subject, ByteString.copyFromUtf8(body), expirationSeconds, headers, idempotency);
   }
 
@@ -711,7 +712,7 @@ final class ApplierTest {
     long first = LegacyFormat.SKIPPED_IDS + 1;
     openArchiveAndRaiseLevel(1, 2);
     apply(2, Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
-    NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);
+    NewMessage message = NewMessages.of(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);
 
     assertThat(apply(3, append(message, message))).isEqualTo(ids(first, Outcome.unexpected(first)));
   }
@@ -745,9 +746,9 @@ final class ApplierTest {
   @Test
   void failedConditionLeavesTheIdempotencyKeyUnused() {
     NewMessage keyed = on(ORDERS, content("a", Map.of(), 0));
-    var conditional = new NewMessage(ORDERS, keyed.body(), 0, Map.of(), keyed.idempotency(), 1, 0);
+    var conditional = NewMessages.of(ORDERS, keyed.body(), 0, Map.of(), keyed.idempotency(), 1, 0);
     assertThat(apply(1, append(conditional))).isEqualTo(ids(Outcome.unexpected(0)));
-    apply(2, append(new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null)));
+    apply(2, append(NewMessages.of(ORDERS, ByteString.EMPTY, 0, Map.of(), null)));
 
     assertThat(apply(3, append(conditional))).isEqualTo(ids(2));
   }

@@ -29,6 +29,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.Timers;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
@@ -94,7 +95,7 @@ final class GroupRulesTest {
               subject ->
                   apply(
                       new AppendBatch(
-                          List.of(new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null)))));
+                          List.of(NewMessages.of(subject, ByteString.EMPTY, 0, Map.of(), null)))));
           SUBJECTS.forEach(subject -> model.subject(subject).head = store().reader().head(subject));
           Group group =
               group(
@@ -257,7 +258,7 @@ final class GroupRulesTest {
   }
 
   private static NewMessage delayed(long delayMillis) {
-    return new NewMessage(
+    return NewMessages.of(
         ORDERS, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, delayMillis);
   }
 
@@ -393,7 +394,7 @@ final class GroupRulesTest {
   }
 
   private static NewMessage expecting(Subject subject, long lastId, String key) {
-    return new NewMessage(
+    return NewMessages.of(
         subject, ByteString.EMPTY, 0, Map.of(), new NewMessage.Idempotency(key, 60), lastId, 0);
   }
 

@@ -29,6 +29,7 @@ import org.raftbroker.group.Timers;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -379,7 +380,7 @@ final class PendingWorkTest {
     return new AppendBatch(
         Collections.nCopies(
             count,
-            new NewMessage(
+            NewMessages.of(
                 subject, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, delayMillis)));
   }
 
@@ -485,7 +486,7 @@ final class PendingWorkTest {
 
   private static AppendBatch publish(Subject subject, int expirationSeconds) {
     return new AppendBatch(
-        List.of(new NewMessage(subject, ByteString.EMPTY, expirationSeconds, Map.of(), null)));
+        List.of(NewMessages.of(subject, ByteString.EMPTY, expirationSeconds, Map.of(), null)));
   }
 
   private List<Outcome> apply(Command... commands) {

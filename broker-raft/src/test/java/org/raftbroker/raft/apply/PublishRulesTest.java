@@ -12,12 +12,15 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.ContentHash;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.NewMessages;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.TestStore;
 import org.raftbroker.raft.command.Command;
@@ -129,6 +132,48 @@ final class PublishRulesTest {
     assertThat(ids(link(2, "again", ""), link(3, "next", "again"))).containsExactly(3L, 4L);
   }
 
+  /** Regression test: a rival's message with the same key continued the chain. */
+  @Test
+  void chainNeedsItsOwnPredecessor() {
+    NewMessage own = link(0, "first", "");
+    NewMessage next =
+        append(1, "second")
+            .withIdempotency(new Idempotency("second", 60, "first", ContentHash.of(own)));
+    ids(append(0, "rival").withIdempotency(new Idempotency("first", 60, "", null)));
+
+    assertThat(ids(own, next).get(1)).isEqualTo(unexpected(1));
+    assertThat(bodies()).containsExactly("rival");
+  }
+
+  /** Regression test: a publish that had timed out replaced its client's next one. */
+  @Test
+  void epochFencesOnlyTheEarlierEpochsOfItsPublisher() {
+    assertThat(
+            ids(
+                sent("a", 7, 0),
+                sent("b", 7, 2),
+                sent("c", 7, 1),
+                sent("d", 7, 1),
+                sent("e", 8, 0)))
+        .containsExactly(1L, 2L, Outcome.FENCED, Outcome.FENCED, 3L);
+    assertThat(ids(sent("f", 7, 0), sent("g", 7, 2), append(4, "h")))
+        .containsExactly(Outcome.FENCED, 4L, 5L);
+  }
+
+  @Test
+  void epochIsForgottenAfterItsWindow() {
+    ids(sent("a", 7, 1));
+
+    store.nowMillis += 59_000;
+    assertThat(ids(sent("b", 7, 0))).containsExactly(Outcome.FENCED);
+    store.nowMillis += 1_000;
+    assertThat(ids(sent("b", 7, 0))).containsExactly(2L);
+  }
+
+  private static NewMessage sent(String body, long publisher, int epoch) {
+    return append(NewMessage.ANY_HEAD, body).sentBy(new Publisher(publisher, epoch, 60));
+  }
+
   private void recover() {
     store.nowMillis += 1_000;
     var recovery =
@@ -138,11 +183,12 @@ final class PublishRulesTest {
   }
 
   private static NewMessage link(long expectedLastId, String key, String expectedLastKey) {
-    return append(expectedLastId, key).withIdempotency(new Idempotency(key, 60, expectedLastKey));
+    return append(expectedLastId, key)
+        .withIdempotency(new Idempotency(key, 60, expectedLastKey, null));
   }
 
   private static NewMessage append(long expectedLastId, String first, String... rest) {
-    return new NewMessage(
+    return NewMessages.of(
             ACCOUNT, ByteString.copyFromUtf8(first), 0, Map.of(), null, expectedLastId, 0)
         .followedBy(
             Stream.of(rest)

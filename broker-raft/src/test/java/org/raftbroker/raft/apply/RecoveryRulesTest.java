@@ -17,17 +17,17 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogMetadataPage;
-import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.read.SubjectBounds;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
@@ -359,7 +359,7 @@ final class RecoveryRulesTest {
   private long publish(Subject subject) {
     return apply(
             new Command.AppendBatch(
-                List.of(new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null))))
+                List.of(NewMessages.of(subject, ByteString.EMPTY, 0, Map.of(), null))))
         .id(0);
   }
 

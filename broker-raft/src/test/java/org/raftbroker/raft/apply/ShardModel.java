@@ -520,7 +520,7 @@ final class ShardModel {
           assertThat(origin.lastSequence()).isEqualTo(expected.last);
           assertThat(origin.lastTimeMillis()).isEqualTo(expected.lastMillis);
           for (long sequence = 1; sequence <= expected.last; sequence++) {
-            assertThat(origin.outcomes().get(sequence))
+            assertThat(origin.outcome(sequence))
                 .isEqualTo(sequence > expected.last - 8 ? expected.responses.get(sequence) : null);
           }
         });

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.FeatureLevel;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -152,7 +152,7 @@ final class SubjectRulesTest {
     var large =
         new AppendBatch(
             List.of(
-                new NewMessage(ORDERS, ByteString.copyFrom(new byte[70_000]), 0, Map.of(), null)));
+                NewMessages.of(ORDERS, ByteString.copyFrom(new byte[70_000]), 0, Map.of(), null)));
 
     store.apply(large);
     store.apply(large);

@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogEntry;
 import org.raftbroker.proto.log.LogSubmission;
@@ -96,7 +97,7 @@ final class CommandCodecTest {
     for (int i = 0; i < 20; i++) {
       headers.put("header-" + i, "value");
     }
-    NewMessage message = new NewMessage(new Subject("orders"), ByteString.EMPTY, 0, headers, null);
+    NewMessage message = NewMessages.of(new Subject("orders"), ByteString.EMPTY, 0, headers, null);
     List<Submission> submissions = List.of(new Submission(1, 1, new AppendBatch(List.of(message))));
 
     assertThat(CommandCodec.encodeEntry(7, submissions))

@@ -3,8 +3,8 @@ package org.raftbroker.raft.health;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
-import org.raftbroker.raft.GroupCommitConfig;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.write.GroupCommitConfig;
 
 final class DiskBudgetTest {
   private static final long MIB = 1 << 20;

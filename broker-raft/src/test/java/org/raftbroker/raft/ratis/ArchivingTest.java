@@ -55,7 +55,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
@@ -63,8 +63,6 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroupSettings;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
@@ -76,6 +74,8 @@ import org.raftbroker.raft.archive.Waiter;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.read.ReadAheadCache;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
@@ -533,7 +533,7 @@ final class ArchivingTest {
       publish(node, orders, 1, 3);
       node.shard(0)
           .publish(
-              List.of(new NewMessage(orders, ByteString.copyFromUtf8("m4"), 1, Map.of(), null)))
+              List.of(NewMessages.of(orders, ByteString.copyFromUtf8("m4"), 1, Map.of(), null)))
           .join();
       publish(node, orders, 5, 10);
       awaitEvicted(cluster, orders);

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.consensus.ReplicaStatus;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.StoreException;
 

@@ -2,6 +2,8 @@ package org.raftbroker.raft.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.BytesValue;
 import java.nio.ByteBuffer;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -11,16 +13,18 @@ class EntryMaskTest {
   void entriesOfAnyLengthRoundTrip() {
     Random random = new Random(3);
     for (int length = 0; length < 100; length++) {
-      byte[] entry = new byte[length];
-      random.nextBytes(entry);
+      byte[] body = new byte[length];
+      random.nextBytes(body);
+      BytesValue entry = BytesValue.of(ByteString.copyFrom(body));
 
-      assertThat(EntryMask.show(EntryMask.hide(entry))).isEqualTo(ByteBuffer.wrap(entry));
+      assertThat(EntryMask.show(EntryMask.hide(entry)))
+          .isEqualTo(ByteBuffer.wrap(entry.toByteArray()));
     }
   }
 
   @Test
   void masksZeroBytes() {
-    byte[] masked = EntryMask.hide(new byte[1 << 20]);
+    byte[] masked = EntryMask.hide(BytesValue.of(ByteString.copyFrom(new byte[1 << 20])));
 
     int zeros = 0;
     int longest = 0;

@@ -12,11 +12,13 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 /** Runs in isolation, because it measures CPU usage within the test JVM. */
 @Tag("slow")
+@Isolated
 class FollowerDownTest {
   private static final Subject ORDERS = new Subject("orders");
 

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 /**
  * Regression test: a leader kept its leadership as long as it sent heartbeats, even though every

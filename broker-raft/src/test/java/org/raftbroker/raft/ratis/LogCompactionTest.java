@@ -24,10 +24,10 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /**
@@ -187,7 +187,7 @@ class LogCompactionTest {
       shard
           .publish(
               List.of(
-                  new NewMessage(
+                  NewMessages.of(
                       ORDERS, ByteString.copyFrom(body), expirationSeconds, Map.of(), null)))
           .join();
     }

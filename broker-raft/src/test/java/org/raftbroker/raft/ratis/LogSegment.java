@@ -1,5 +1,7 @@
 package org.raftbroker.raft.ratis;
 
+import com.google.protobuf.BytesValue;
+import com.google.protobuf.UnsafeByteOperations;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -34,7 +36,7 @@ final class LogSegment {
               .setIndex(firstIndex + i)
               .setStateMachineLogEntry(
                   StateMachineLogEntryProto.newBuilder()
-                      .setLogData(ByteString.copyFrom(EntryMask.hide(new byte[bodyBytes + i]))))
+                      .setLogData(ByteString.copyFrom(EntryMask.hide(zeros(bodyBytes + i)))))
               .build()
               .toByteArray();
       byte[] length = varint(body.length);
@@ -63,5 +65,9 @@ final class LogSegment {
     return value < 0x80
         ? new byte[] {(byte) value}
         : new byte[] {(byte) (value | 0x80), (byte) (value >> 7)};
+  }
+
+  private static BytesValue zeros(int bytes) {
+    return BytesValue.of(UnsafeByteOperations.unsafeWrap(new byte[bytes]));
   }
 }

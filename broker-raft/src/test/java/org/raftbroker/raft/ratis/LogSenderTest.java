@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 @Tag("slow")
 class LogSenderTest {

@@ -10,7 +10,7 @@ import java.util.Map.Entry;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 class RaftSettingsTest {
   /** Each of these settings alone would let the broker lose or misread acknowledged messages. */

@@ -15,11 +15,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
+import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.raft.replica.DurableFiles;
 
 /**
@@ -171,7 +172,7 @@ class ReplicaClonerTest {
       Subject kept =
           SUBJECTS.stream().filter(HashRange.ALL.kept()::contains).findAny().orElseThrow();
       NewMessage message =
-          new NewMessage(kept, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 0);
+          NewMessages.of(kept, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 0);
       publish(cluster, "n1");
 
       assertThat(cluster.node("n1").shard(1).publish(List.of(message)))

@@ -25,8 +25,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReplicaStatus.Role;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.consensus.ReplicaStatus.Role;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.replica.Quarantine;
 

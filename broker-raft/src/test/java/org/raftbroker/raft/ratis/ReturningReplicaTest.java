@@ -18,12 +18,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.CatchUpStatus;
-import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.consensus.CatchUpStatus;
+import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
@@ -214,7 +214,7 @@ class ReturningReplicaTest {
     for (int i = 0; i < messages; i++) {
       byte[] body = new byte[BODY_BYTES];
       random.nextBytes(body);
-      var message = new NewMessage(ORDERS, ByteString.copyFrom(body), 0, Map.of(), null);
+      var message = NewMessages.of(ORDERS, ByteString.copyFrom(body), 0, Map.of(), null);
       shard.publish(List.of(message)).join();
       head++;
     }

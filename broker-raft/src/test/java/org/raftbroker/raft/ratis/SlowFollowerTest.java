@@ -9,11 +9,13 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.RaftConfig;
+import org.raftbroker.raft.consensus.RaftConfig;
 
 /** Runs in isolation, because it measures the heap usage of the test JVM. */
 @Tag("slow")
+@Isolated
 class SlowFollowerTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int MIB = 1 << 20;

@@ -36,24 +36,25 @@ import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.CommitObserver;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.RaftConfig;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.RaftConfig;
+import org.raftbroker.raft.consensus.ReplicaStatus;
 import org.raftbroker.raft.health.DiskConfig;
+import org.raftbroker.raft.read.ShardQueries;
 import org.raftbroker.raft.replica.ClusterId;
 import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
@@ -398,6 +399,6 @@ final class ThreeReplicas implements AutoCloseable {
   }
 
   static NewMessage message(Subject subject, String body) {
-    return new NewMessage(subject, ByteString.copyFromUtf8(body), 0, Map.of(), null);
+    return NewMessages.of(subject, ByteString.copyFromUtf8(body), 0, Map.of(), null);
   }
 }

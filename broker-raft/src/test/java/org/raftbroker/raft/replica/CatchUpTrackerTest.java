@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.raft.CatchUpStatus;
+import org.raftbroker.raft.consensus.CatchUpStatus;
 
 final class CatchUpTrackerTest {
   private static final long MIB = 1 << 20;

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;

@@ -3,6 +3,7 @@ package org.raftbroker.server.access;
 import com.google.common.base.Ascii;
 import java.util.Objects;
 import java.util.function.Supplier;
+import org.raftbroker.config.Address;
 import org.raftbroker.message.BrokerException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +34,7 @@ public final class AuditLog {
    * minute.
    */
   public void sampled(Caller caller, String method, Supplier<String> request) {
-    if (samples.admits(caller.principal().name(), caller.address(), method)) {
+    if (samples.admits(caller.principal().name(), Address.networkOf(caller.address()), method)) {
       succeeded(caller, method, request);
     }
   }
@@ -49,7 +50,7 @@ public final class AuditLog {
   /** Logs a missing, invalid, revoked or expired credential. */
   public void authenticationFailed(String address, String method, Throwable cause) {
     String outcome = outcome(cause);
-    if (authenticationFailures.admits(address, method, outcome)) {
+    if (authenticationFailures.admits(Address.networkOf(address), method, outcome)) {
       log.atInfo()
           .addKeyValue("method", method)
           .addKeyValue("outcome", outcome)

@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.raftbroker.config.Address;
 import org.raftbroker.engine.policy.Principal;
+import org.raftbroker.engine.quota.Payer;
 import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -29,17 +31,24 @@ public record Caller(
     String address,
     BooleanSupplier isWithdrawn,
     Supplier<RateLimit> rateLimit,
-    Access access) {
+    Access access)
+    implements Payer {
   /** Returns the client name used to share a node's resources fairly among callers. */
   public String client() {
-    return access.isSecured ? access.policy.get().clientOf(principal) : address;
+    return access.isSecured ? access.policy.get().clientOf(principal) : Address.networkOf(address);
   }
 
   /**
    * Returns the name that has the rate limit. Unlike {@link #client}, it is never a whole tenant.
    */
+  @Override
   public String publisher() {
-    return access.isSecured ? access.policy.get().granteeOf(principal) : address;
+    return access.isSecured ? access.policy.get().granteeOf(principal) : Address.networkOf(address);
+  }
+
+  @Override
+  public String name() {
+    return access.isSecured ? publisher() : address;
   }
 
   /** Returns the name by which an operator finds the caller, such as {@code key:shop@10.0.0.7}. */
@@ -51,6 +60,7 @@ public record Caller(
     return new Caller(principal, address, isWithdrawn, limit, access);
   }
 
+  @Override
   public void require(Action action, Subject subject) {
     if (!principal.isUnrestricted()) {
       require(action, SubjectPattern.only(subject));

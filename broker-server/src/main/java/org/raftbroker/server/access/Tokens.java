@@ -19,6 +19,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import org.raftbroker.config.Address;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -79,7 +80,9 @@ public final class Tokens {
   /** Returns the token's principal, which may have expired since it was verified. */
   CompletableFuture<Principal> principal(String token, String address) {
     Principal cached = valid.getIfPresent(token);
-    return cached != null ? CompletableFuture.completedFuture(cached) : enqueue(token, address);
+    return cached != null
+        ? CompletableFuture.completedFuture(cached)
+        : enqueue(token, Address.networkOf(address));
   }
 
   /**

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Discovery;
 import org.raftbroker.proto.cluster.BootstrapResponse;
@@ -75,7 +76,8 @@ public final class ClusterDiscovery {
         new PeerProber(
             membership,
             peers::probe,
-            host -> InetAddress.getByName(host).getHostAddress(),
+            host ->
+                Stream.of(InetAddress.getAllByName(host)).map(InetAddress::getHostAddress).toList(),
             lookups);
     maintenance.repeat(
         "cluster-discovery",

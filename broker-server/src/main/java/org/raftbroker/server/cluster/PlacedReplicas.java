@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.LegacyCluster;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.raft.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
 
 /**
  * Lists each shard's replicas: first those currently assigned by the cluster map, then those

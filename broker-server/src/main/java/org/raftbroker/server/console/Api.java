@@ -16,6 +16,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.cluster.health.ClusterHealth;
 import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.traffic.Traffic;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.FetchRequest;
@@ -32,6 +33,7 @@ import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
+import org.raftbroker.proto.admin.DescribeTrafficRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListGroupsRequest;
@@ -43,6 +45,7 @@ import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.proto.admin.ListWorkersRequest;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.TrafficDescription;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.http.Exchange;
 
@@ -61,6 +64,9 @@ record Api(LocalNodeClient node, OtherNodes others) {
   /** Maximum number of body bytes to display. The page indicates when a body is truncated. */
   private static final int SHOWN_BODY_BYTES = 64 * 1024;
 
+  /** The number of subjects, and of clients, on the traffic page. */
+  private static final int SHOWN_NAMES = 10;
+
   /** Returns the response to {@code /api/name} as JSON. */
   String get(String name, Exchange request) throws Rejection {
     try {
@@ -68,6 +74,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
         case "overview" -> overview();
         case "may" -> may(request);
         case "subscriptions" -> subscriptions(request);
+        case "traffic" -> traffic();
         case "subjects" -> subjects(request);
         case "subject" -> subject(request);
         case "positions" -> positions(request);
@@ -153,6 +160,28 @@ record Api(LocalNodeClient node, OtherNodes others) {
             AdminGrpc.getListSubscriptionsMethod(),
             question,
             admin.listSubscriptions(question)));
+  }
+
+  /**
+   * Returns the busiest subjects and clients of all live members, and the members that did not
+   * respond.
+   */
+  private String traffic() {
+    AdminGrpc.AdminBlockingStub admin = node.admin();
+    var question = DescribeTrafficRequest.getDefaultInstance();
+    Map<String, Optional<TrafficDescription>> nodes =
+        askAll(
+            admin.describeNode(DescribeNodeRequest.getDefaultInstance()),
+            AdminGrpc.getDescribeTrafficMethod(),
+            question,
+            admin.describeTraffic(question));
+    List<String> silent =
+        nodes.keySet().stream()
+            .filter(id -> nodes.getOrDefault(id, Optional.empty()).isEmpty())
+            .toList();
+    TrafficDescription sum =
+        Traffic.sum(nodes.values().stream().flatMap(Optional::stream).toList(), SHOWN_NAMES);
+    return "{\"traffic\":%s,\"excluded\":%s}".formatted(Json.write(sum), Json.write(silent));
   }
 
   /**

@@ -31,6 +31,7 @@ import org.raftbroker.server.grpc.broker.BrokerService;
 import org.raftbroker.server.grpc.call.Authentication;
 import org.raftbroker.server.grpc.call.ClientCertificates;
 import org.raftbroker.server.grpc.call.ErrorStatus;
+import org.raftbroker.server.grpc.call.HealthWatch;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.grpc.call.PeersOnly;
 import org.raftbroker.server.grpc.call.ProxyRateLimits;
@@ -167,7 +168,9 @@ public final class GrpcServer {
             .addServices(forPeers)
             .addService(
                 ServerInterceptors.intercept(
-                    standard.apply(health.getHealthService()), clients.orProxy()))
+                    standard.apply(health.getHealthService()),
+                    new HealthWatch(loops),
+                    clients.orProxy()))
             .addService(
                 ServerInterceptors.intercept(
                     standard.apply(ProtoReflectionServiceV1.newInstance()), clients))

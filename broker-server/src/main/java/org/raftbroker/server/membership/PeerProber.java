@@ -3,6 +3,7 @@ package org.raftbroker.server.membership;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -12,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Function;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
+import org.raftbroker.config.Address;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,9 +49,9 @@ public final class PeerProber {
   private final Set<String> logged = new HashSet<>();
   private long steps;
 
-  /** Looks up the IP address of a host. May block. */
+  /** Looks up the IP addresses of a host, of which there is at least one. May block. */
   public interface Resolver {
-    String resolve(String host) throws UnknownHostException;
+    List<String> resolve(String host) throws UnknownHostException;
   }
 
   /**
@@ -106,6 +108,7 @@ public final class PeerProber {
     if (!probing.add(target)) {
       return;
     }
+    Address endpoint = addresses.endpoint(target.grpc());
     var unused =
         CompletableFuture.completedFuture(target)
             .thenCompose(probe)
@@ -118,8 +121,11 @@ public final class PeerProber {
             .whenComplete(
                 (done, failure) -> {
                   if (failure != null) {
-                    addresses.failed(target, rootMessage(failure));
+                    String where = endpoint.equals(target.grpc()) ? "" : " (" + endpoint + ")";
+                    addresses.failed(target, rootMessage(failure) + where);
                   }
+                  // Also after a response, which may have come from another node.
+                  addresses.moveOnFrom(target.grpc(), endpoint);
                   probing.remove(target);
                 });
   }

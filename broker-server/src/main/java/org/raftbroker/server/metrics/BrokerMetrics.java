@@ -21,6 +21,9 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
@@ -28,18 +31,21 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.NodeHealth;
+import org.raftbroker.cluster.traffic.TrafficWindow;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.DeliveryObserver;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.Durations;
+import org.raftbroker.proto.admin.TrafficDescription;
 import org.raftbroker.proto.peer.PeerGrpc;
-import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.ArchiveStatus;
+import org.raftbroker.raft.write.CommitObserver;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.logging.LogQueue;
 import org.raftbroker.server.membership.Membership;
@@ -48,8 +54,8 @@ import org.raftbroker.time.BackgroundTasks;
 
 /**
  * A node's metrics, with Prometheus names and units. The observer methods are called per message on
- * any thread, so they only add to a few striped counters, allocate nothing and never block.
- * Subjects and clients are not labels, because their cardinality is unbounded.
+ * any thread, so they do a small, bounded amount of work. Subjects and clients are not labels,
+ * because their cardinality is unbounded.
  */
 public final class BrokerMetrics
     implements CommitObserver, RequestObserver, DeliveryObserver, ArchiveObserver, AutoCloseable {
@@ -101,6 +107,11 @@ public final class BrokerMetrics
       timer(
           "broker.commit.duration",
           "Commit latency of this node's log entries, from submission to acknowledgement");
+  private final Timer fsyncDuration =
+      timer(
+          "broker.disk.fsync.duration",
+          "Latency of a small write and fsync on the node.dataDir disk, probed every second");
+  private final Map<String, Timer> replicationByFollower = new ConcurrentHashMap<>();
   private final DistributionSummary commitMessages =
       summary(
           "broker.commit.batch.messages",
@@ -130,6 +141,7 @@ public final class BrokerMetrics
               BrokerGrpc.getServiceDescriptor(),
               AdminGrpc.getServiceDescriptor(),
               PeerGrpc.getServiceDescriptor()));
+  private final TrafficWindow traffic = new TrafficWindow(System::nanoTime, new SplittableRandom());
   private final LeaderLoad leaderLoad = new LeaderLoad(registry);
   private final ProcessMetrics process = new ProcessMetrics(registry);
 
@@ -392,6 +404,11 @@ public final class BrokerMetrics
         .build();
   }
 
+  /** Returns this node's busiest subjects and clients. Thread-safe. */
+  public TrafficDescription traffic() {
+    return traffic.describe();
+  }
+
   private static Durations durations(Timer timer) {
     HistogramSnapshot snapshot = timer.takeSnapshot();
     Durations.Builder durations = Durations.newBuilder().setCount(snapshot.count());
@@ -412,8 +429,14 @@ public final class BrokerMetrics
   }
 
   @Override
-  public void onThrottled(int messages) {
+  public void onSubmitted(String client, List<NewMessage> messages) {
+    traffic.onSubmitted(client, messages);
+  }
+
+  @Override
+  public void onThrottled(String client, int messages) {
     throttled.increment(messages);
+    traffic.onThrottled(client, messages);
   }
 
   @Override
@@ -448,6 +471,26 @@ public final class BrokerMetrics
   }
 
   @Override
+  public void onReplicated(String followerId, long nanos) {
+    Timer timer = replicationByFollower.get(followerId);
+    if (timer == null) { // the registry gives racing threads the same timer
+      timer =
+          timer(
+              "broker.replication.duration",
+              "Time until a follower has made entries from this leader durable",
+              "follower",
+              followerId);
+      replicationByFollower.put(followerId, timer);
+    }
+    timer.record(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  @Override
+  public void onDiskProbed(long nanos) {
+    fsyncDuration.record(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  @Override
   public void onArchived(int shard, int messages, long bytes, long nanos) {
     archived.increment(messages);
     archivedBytes.increment((double) bytes);
@@ -478,9 +521,10 @@ public final class BrokerMetrics
     return Counter.builder(name).description(description).register(registry);
   }
 
-  private Timer timer(String name, String description) {
+  private Timer timer(String name, String description, String... tags) {
     return Timer.builder(name)
         .description(description)
+        .tags(tags)
         .serviceLevelObjectives(
             Arrays.stream(LATENCY_BUCKETS_MILLIS)
                 .mapToObj(millis -> Duration.ofNanos((long) (millis * 1e6)))

@@ -4,7 +4,7 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.raftbroker.raft.GroupCommitConfig;
+import org.raftbroker.raft.write.GroupCommitConfig;
 
 /**
  * Measures the saturation of each shard leader. Thread-safe.

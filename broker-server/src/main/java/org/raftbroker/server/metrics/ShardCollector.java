@@ -8,9 +8,9 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
-import org.raftbroker.raft.CatchUpStatus;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.consensus.CatchUpStatus;
+import org.raftbroker.raft.consensus.ReplicaStatus;
 
 /**
  * Exports the state of this node's replicas. Each replica is read once per scrape, so that its

@@ -13,11 +13,11 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Failures;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
-import org.raftbroker.raft.ForwardedSubmissions;
-import org.raftbroker.raft.NotLeaderException;
-import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.write.ForwardedSubmissions;
+import org.raftbroker.raft.write.Forwarder;
+import org.raftbroker.raft.write.NotLeaderException;
 import org.raftbroker.storage.Outcome;
 
 /**
@@ -114,7 +114,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
       return response.setOutcomes(CommandCodec.outcomesToProto(outcomes)).build();
     }
     Throwable cause = Failures.unwrap(Objects.requireNonNull(failure));
-    if (cause instanceof BrokerException rejection && Peers.isPublishError(rejection)) {
+    if (cause instanceof BrokerException rejection && Forwarder.isPublishError(rejection)) {
       return response.setNoPublishes(rejection.toProto()).build();
     }
     if (cause instanceof NotLeaderException elsewhere) {

@@ -15,9 +15,9 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.log.LogSubmissions;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
-import org.raftbroker.raft.NotLeaderException;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.write.NotLeaderException;
 import org.raftbroker.storage.Outcome;
 
 /**

@@ -1,11 +1,13 @@
 package org.raftbroker.server.peer;
 
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 
@@ -59,7 +61,11 @@ public record PeerBroadcast(
             hop.getBody(),
             hop.getExpirationSeconds(),
             hop.getHeadersMap(),
-            null));
+            null,
+            NewMessage.ANY_HEAD,
+            0,
+            List.of(),
+            Publisher.NONE));
   }
 
   private CompletableFuture<Integer> deliver(NewMessage message) {

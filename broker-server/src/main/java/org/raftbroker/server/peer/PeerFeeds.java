@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.time.SystemScheduler;
 

@@ -5,7 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
-import org.raftbroker.raft.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
 
 /** Reads pattern matches from remote replicas. Thread-safe and non-blocking. */
 public record PeerMatches(ReplicaDirectory directory, PeerConnections peers)

@@ -21,9 +21,9 @@ import org.raftbroker.proto.peer.RaftStateResult;
 import org.raftbroker.proto.peer.RangeResult;
 import org.raftbroker.proto.peer.ReplicaResult;
 import org.raftbroker.proto.peer.SubjectsResult;
-import org.raftbroker.raft.LostHistory;
-import org.raftbroker.raft.RaftState;
-import org.raftbroker.raft.SubjectBounds;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.read.LostHistory;
+import org.raftbroker.raft.read.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.KnownSubject;
@@ -92,6 +92,7 @@ final class ReplicaFormat {
             BoundsResult.newBuilder()
                 .setFirstId(bounds.firstId())
                 .setHead(bounds.head())
+                .setLastMessageId(bounds.lastMessageId())
                 .addAllLost(bounds.lost().stream().map(ReplicaFormat::lost).toList()))
         .build();
   }
@@ -100,6 +101,7 @@ final class ReplicaFormat {
     return new SubjectBounds(
         bounds.getFirstId(),
         bounds.getHead(),
+        bounds.getLastMessageId(),
         bounds.getLostList().stream().map(ReplicaFormat::lost).toList());
   }
 

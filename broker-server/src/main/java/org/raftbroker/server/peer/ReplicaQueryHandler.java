@@ -13,8 +13,8 @@ import org.raftbroker.proto.peer.ReadQuery;
 import org.raftbroker.proto.peer.ReplicaQuery;
 import org.raftbroker.proto.peer.ReplicaResult;
 import org.raftbroker.proto.peer.TimeQuery;
-import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.read.ShardQueries;
 
 /**
  * Serves other nodes' queries from this node's replicas. A rejection by a replica is a normal

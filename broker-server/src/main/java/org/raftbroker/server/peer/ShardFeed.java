@@ -19,7 +19,7 @@ import org.raftbroker.proto.peer.FollowRequest;
 import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.proto.peer.FollowSubject;
 import org.raftbroker.proto.peer.PeerGrpc;
-import org.raftbroker.raft.ReplicaDirectory;
+import org.raftbroker.raft.consensus.ReplicaDirectory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

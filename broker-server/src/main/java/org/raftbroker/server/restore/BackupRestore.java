@@ -26,7 +26,7 @@ import org.raftbroker.proto.backup.StoredFile;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.raft.staging.StagedShards;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

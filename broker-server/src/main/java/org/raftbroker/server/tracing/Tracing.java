@@ -20,15 +20,17 @@ import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.server.grpc.broker.MessageTracer;
+import org.raftbroker.server.grpc.call.WireFormat;
 import org.raftbroker.storage.Outcome;
 
 /**
@@ -55,6 +57,11 @@ public final class Tracing implements MessageTracer, AutoCloseable {
   private static final AttributeKey<String> CLIENT = AttributeKey.stringKey("client.address");
   private static final AttributeKey<String> OPERATION =
       AttributeKey.stringKey("messaging.operation.name");
+  private static final AttributeKey<String> OPERATION_TYPE =
+      AttributeKey.stringKey("messaging.operation.type");
+  private static final AttributeKey<Long> BATCH_SIZE =
+      AttributeKey.longKey("messaging.batch.message_count");
+  private static final AttributeKey<String> ERROR_TYPE = AttributeKey.stringKey("error.type");
   private static final AttributeKey<String> GROUP =
       AttributeKey.stringKey("messaging.consumer.group.name");
   private static final AttributeKey<String> WORKER = AttributeKey.stringKey("messaging.client.id");
@@ -113,22 +120,25 @@ public final class Tracing implements MessageTracer, AutoCloseable {
               .setStartTimestamp(
                   nowEpochNanos - (nowNanos - publish.arrivedNanos()), TimeUnit.NANOSECONDS)
               .setAttribute(SHARD, (long) publish.shard())
-              .setAttribute(BODY_BYTES, (long) message.body().size())
+              .setAttribute(OPERATION_TYPE, "send")
+              .setAttribute(CLIENT, publish.clientAddress())
+              .setAttribute(BODY_BYTES, (long) message.bodyBytes())
               .startSpan();
+      if (message.count() > 1) {
+        whole.setAttribute(BATCH_SIZE, (long) message.count());
+      }
       Span commit =
           span("commit", message.subject().name(), SpanKind.INTERNAL, parent.with(whole))
               .setStartTimestamp(
                   nowEpochNanos - (nowNanos - publish.submittedNanos()), TimeUnit.NANOSECONDS)
               .startSpan();
       if (outcome == null) {
-        String why = String.valueOf(failure == null ? null : failure.getMessage());
-        whole.setStatus(StatusCode.ERROR, why);
-        commit.setStatus(StatusCode.ERROR, why);
+        BrokerException error =
+            BrokerException.of(Objects.requireNonNull(failure), Reason.REPLICA_UNAVAILABLE);
+        fail(whole, error);
+        fail(commit, error);
       } else if (outcome.isDenied(i)) {
-        whole.setStatus(
-            StatusCode.ERROR,
-            (outcome.isKeyReused(i) ? Reason.IDEMPOTENCY_KEY_REUSED : Reason.UNEXPECTED_LAST_ID)
-                .name());
+        fail(whole, WireFormat.rejection(message, outcome, i));
       } else {
         whole.setAttribute(MESSAGE_ID, Long.toString(outcome.id(i) - message.rest().size()));
       }
@@ -137,10 +147,15 @@ public final class Tracing implements MessageTracer, AutoCloseable {
     }
   }
 
+  private static void fail(Span span, BrokerException error) {
+    span.setStatus(StatusCode.ERROR, String.valueOf(error.getMessage()))
+        .setAttribute(ERROR_TYPE, error.reason().name());
+  }
+
   @Override
-  public void onDelivered(StoredMessage message, Outbound to) {
+  public void onDelivered(StoredMessage message, String clientAddress) {
     delivery(message.subject().name(), message.frame())
-        .ifPresent(span -> span.setAttribute(CLIENT, to.client()).startSpan().end());
+        .ifPresent(span -> span.setAttribute(CLIENT, clientAddress).startSpan().end());
   }
 
   @Override
@@ -161,6 +176,8 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         .map(
             parent ->
                 span("deliver", subject, SpanKind.PRODUCER, parent)
+                    .setAttribute(OPERATION_TYPE, "send")
+                    .setAttribute(BODY_BYTES, (long) MessageFrame.body(frame).remaining())
                     .setAttribute(MESSAGE_ID, Long.toString(MessageFrame.id(frame)))
                     .setAttribute(
                         DELAY_MILLIS,
@@ -173,9 +190,10 @@ public final class Tracing implements MessageTracer, AutoCloseable {
     provider.shutdown().join(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
+  /** The name omits the subject, because collectors create a metric series for each span name. */
   private SpanBuilder span(String step, String subject, SpanKind kind, Context parent) {
     return tracer
-        .spanBuilder(step + " " + subject)
+        .spanBuilder(step)
         .setSpanKind(kind)
         .setParent(parent)
         .setAttribute(SYSTEM, "raftbroker")

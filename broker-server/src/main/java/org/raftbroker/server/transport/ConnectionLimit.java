@@ -7,12 +7,14 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.lang.management.ManagementFactory;
 import java.net.SocketAddress;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
@@ -133,14 +135,21 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
 
   /**
    * Finds the owner with the most connections, and returns those connections. In a tie, the owner
-   * of the oldest connection is chosen.
+   * of the oldest connection is chosen. An IPv6 prefix may be one host or a whole LAN, so this
+   * finds the largest prefix, and then its largest address.
    */
   private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
+    Map<ConnectionOwner, List<List<Channel>>> byNetwork = new LinkedHashMap<>();
+    connections.stream()
+        .collect(
+            Collectors.groupingBy(ConnectionOwner::of, LinkedHashMap::new, Collectors.toList()))
+        .forEach(
+            (owner, owned) ->
+                byNetwork.computeIfAbsent(owner.network(), absent -> new ArrayList<>()).add(owned));
     return Collections.max(
-        connections.stream()
-            .collect(
-                Collectors.groupingBy(ConnectionOwner::of, LinkedHashMap::new, Collectors.toList()))
-            .values(),
+        Collections.max(
+            byNetwork.values(),
+            Comparator.comparingInt(owners -> owners.stream().mapToInt(List::size).sum())),
         Comparator.comparingInt(List::size));
   }
 

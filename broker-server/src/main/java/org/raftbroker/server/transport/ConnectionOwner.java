@@ -3,6 +3,7 @@ package org.raftbroker.server.transport;
 import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
+import org.raftbroker.config.Address;
 
 /**
  * The client that a connection is charged to: the first client that authenticates on the
@@ -22,6 +23,11 @@ record ConnectionOwner(String name, boolean isAuthenticated) {
       owner.setIfAbsent(new ConnectionOwner(address, false));
     }
     return owner.get();
+  }
+
+  /** Returns the owner that stands for all addresses of one host; see {@link Address#networkOf}. */
+  ConnectionOwner network() {
+    return isAuthenticated ? this : new ConnectionOwner(Address.networkOf(name), false);
   }
 
   static void authenticate(Channel connection, String client) {

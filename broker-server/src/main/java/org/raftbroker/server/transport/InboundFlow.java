@@ -16,7 +16,7 @@ import org.raftbroker.time.FairLimiter;
  *
  * <p>Confined to the call's event loop.
  */
-public final class InboundFlow {
+public final class InboundFlow implements ThrottleMemory {
   /** The initial window. Requests up to this size need neither a reservation nor a round trip. */
   static final int WINDOW_BYTES = 64 << 10;
 
@@ -97,19 +97,19 @@ public final class InboundFlow {
     publisher = name;
   }
 
-  /** Counts a request that waits for a rate limit, until the returned task runs. */
+  @Override
   public Runnable holdThrottled(long bytes) {
     return budget
         .throttled()
         .hold(publisher, bytes + (call.isStream() ? 0 : MeteredCall.CALL_BYTES));
   }
 
-  /** Returns whether there is memory for a request to wait for a rate limit. */
+  @Override
   public boolean hasRoomToWait(long bytes) {
     return budget.throttled().allowsWait(publisher, bytes);
   }
 
-  /** Returns whether a stream may read on while its earlier requests wait for a rate limit. */
+  @Override
   public boolean hasRoomToReadAhead() {
     return budget.throttled().allowsReadAhead(publisher);
   }

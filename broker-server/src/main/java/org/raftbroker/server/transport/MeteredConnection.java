@@ -290,7 +290,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
 
     ConnectionOwner connectionOwner() {
-      return ConnectionOwner.of(channel);
+      return ConnectionOwner.of(channel).network();
     }
 
     long bytes() {

@@ -52,7 +52,7 @@ public final class ReadThrottle extends ChannelDuplexHandler {
   }
 
   private void submit(ChannelHandlerContext context) {
-    ConnectionOwner owner = ConnectionOwner.of(context.channel());
+    ConnectionOwner owner = ConnectionOwner.of(context.channel()).network();
     Object queue =
         owner.isAuthenticated()
             ? owner

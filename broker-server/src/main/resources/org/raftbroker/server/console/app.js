@@ -12,6 +12,7 @@ import {Overview} from "./overview.js";
 import {Subject} from "./subject.js";
 import {Subjects} from "./subjects.js";
 import {Subscriptions} from "./subscriptions.js";
+import {Traffic} from "./traffic.js";
 
 const PERIOD_MILLIS = 1000;
 const KEPT_EVENTS = 50;
@@ -122,6 +123,7 @@ function route() {
   if (path === "/subjects") page = new Subjects(parameters);
   else if (path.startsWith("/subject/")) page = new Subject(decoded(path.slice("/subject/".length)));
   else if (path === "/subscriptions") page = new Subscriptions();
+  else if (path === "/traffic") page = new Traffic();
   else if (path === "/groups") page = new Groups();
   else if (path.startsWith("/group/")) page = new Group(decoded(path.slice("/group/".length)));
   else page = new Overview();
@@ -191,6 +193,7 @@ document.addEventListener("keydown", (event) => {
   else if (event.key === "2") location.hash = "#/subjects";
   else if (event.key === "3") location.hash = "#/subscriptions";
   else if (event.key === "4") location.hash = "#/groups";
+  else if (event.key === "5") location.hash = "#/traffic";
   else if (event.key === "t") nextTheme();
   else if (event.key === "/" && !(page instanceof Subjects)) location.hash = "#/subjects";
   else if (!page?.key?.(event.key)) return;

@@ -79,7 +79,7 @@ class AuthorizationTest {
       CheckAccess | ADMINISTER | > | principal: 'key:other' subjects: 't.c'
       DescribeAccess ChangeAccess ResumeRetention | ADMINISTER | > |
       ChangeCluster TransferLeadership SkipLostMessages | ADMINISTER | > |
-      DescribeNode DescribeCluster ListSubscriptions | MONITOR BACKUP ADMINISTER | > |
+      DescribeNode DescribeCluster ListSubscriptions DescribeTraffic | MONITOR BACKUP ADMINISTER | > |
       CheckStorage DescribeSchema | MONITOR BACKUP ADMINISTER | > |
       CreateCheckpoint ReadCheckpoint DeleteCheckpoint ReadLog RecordBackup | BACKUP | > |
       """;

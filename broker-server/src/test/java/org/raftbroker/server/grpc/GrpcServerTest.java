@@ -1,10 +1,16 @@
 package org.raftbroker.server.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.google.protobuf.ByteString;
+import io.grpc.CallOptions;
 import io.grpc.Channel;
+import io.grpc.ClientCall;
 import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import io.grpc.Status.Code;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
@@ -18,7 +24,10 @@ import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
@@ -33,6 +43,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.server.peer.PeerCredentials;
 
@@ -92,6 +103,72 @@ final class GrpcServerTest {
     assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.SERVING);
     node.server.drain();
     assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.NOT_SERVING);
+  }
+
+  /** Regression test: a client avoided a healthy proxy for as long as one node was unready. */
+  @Test
+  void proxiedHealthWatchEndsWhenTheNodeIsNotServing() throws Exception {
+    Metadata proxied = new Metadata();
+    proxied.put(Metadata.Key.of("x-forwarded-for", Metadata.ASCII_STRING_MARSHALLER), "192.0.2.1");
+    Received<HealthCheckRequest, HealthCheckResponse> watch = Received.all();
+    HealthGrpc.newStub(node.channel())
+        .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(proxied))
+        .watch(HealthCheckRequest.getDefaultInstance(), watch);
+    assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.SERVING);
+
+    node.server.serving(false);
+
+    assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.NOT_SERVING);
+    assertThat(Status.fromThrowable(watch.end()).getCode()).isEqualTo(Code.UNAVAILABLE);
+  }
+
+  /** Regression test: tonic sends its first request only after the headers have arrived. */
+  @Test
+  void bidirectionalCallsSendTheirHeadersBeforeTheFirstRequest() {
+    assertThat(
+            List.<MethodDescriptor<?, ?>>of(
+                BrokerGrpc.getConsumeMethod(),
+                BrokerGrpc.getPublishStreamMethod(),
+                ServerReflectionGrpc.getServerReflectionInfoMethod()))
+        .allSatisfy(method -> assertThat(headersOf(method)).succeedsWithin(Duration.ofSeconds(10)));
+  }
+
+  private <Q, A> CompletableFuture<Metadata> headersOf(MethodDescriptor<Q, A> method) {
+    CompletableFuture<Metadata> received = new CompletableFuture<>();
+    node.channel()
+        .newCall(method, CallOptions.DEFAULT)
+        .start(
+            new ClientCall.Listener<>() {
+              @Override
+              public void onHeaders(Metadata headers) {
+                received.complete(headers);
+              }
+            },
+            new Metadata());
+    return received;
+  }
+
+  @Test
+  void builtInRetriesAreToldWhichRejectionsAreTemporary() {
+    node.setTenants(
+        Tenant.newBuilder().setName("shop").addSubjects("shop").setMaxSubscriptions(1).build());
+    SubscribeRequest subscribe =
+        SubscribeRequest.newBuilder().setSubject("shop").setProgress(true).build();
+    node.broker().subscribe(subscribe).next();
+    PublishRequest large =
+        PublishRequest.newBuilder()
+            .setSubject("a")
+            .setBody(ByteString.copyFrom(new byte[(4 << 20) + 1]))
+            .build();
+
+    assertThat(pushbackOf(() -> node.broker().subscribe(subscribe).next())).isPositive();
+    assertThat(pushbackOf(() -> node.broker().publish(large))).isNegative();
+  }
+
+  private static long pushbackOf(ThrowingCallable call) {
+    Metadata trailers = Status.trailersFromThrowable(catchThrowable(call));
+    return Long.parseLong(
+        trailers.get(Metadata.Key.of("grpc-retry-pushback-ms", Metadata.ASCII_STRING_MARSHALLER)));
   }
 
   @Test

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.BackupSource;
+import org.raftbroker.raft.backup.BackupSource;
 
 /** A stub backup source without replicas. {@code BackupTest} uses real replicas. */
 final class NoReplicas implements BackupSource {

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.server.grpc.call.RequestObserver;
 
 /** Records all requests. */
@@ -28,7 +29,10 @@ public final class RecordedRequests implements RequestObserver {
   }
 
   @Override
-  public void onThrottled(int messages) {
+  public void onSubmitted(String client, List<NewMessage> messages) {}
+
+  @Override
+  public void onThrottled(String client, int messages) {
     throttled.addAndGet(messages);
   }
 

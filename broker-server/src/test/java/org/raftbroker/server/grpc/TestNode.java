@@ -35,16 +35,17 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.Tenant;
+import org.raftbroker.proto.admin.TrafficDescription;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.write.ForwardedSubmissions;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.access.Tokens;
@@ -224,6 +225,7 @@ public final class TestNode implements AutoCloseable {
                 delivery,
                 () -> new NodeHealth(List.of()),
                 Activity::getDefaultInstance,
+                TrafficDescription::getDefaultInstance,
                 () -> 0),
             peerService,
             new ClusterService(

@@ -2,6 +2,7 @@ package org.raftbroker.server.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.ConnectException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -13,6 +14,7 @@ import java.util.concurrent.Executor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.address.Reachability;
 import org.raftbroker.config.Address;
@@ -23,6 +25,8 @@ final class PeerProberTest {
 
   private final Membership membership = StaticMembership.of(member("n1"), List.of(PEER));
   private final Map<String, String> dns = new HashMap<>();
+  private String working = ""; // any address
+  private boolean othersRespond;
 
   @Test
   void followsDnsAfterAFailureAndKeepsTheLastAddressDuringAnOutage() {
@@ -39,6 +43,29 @@ final class PeerProberTest {
     prober.step();
 
     assertThat(membership.addresses().endpoint(PEER.raft())).isEqualTo(new Address("10.0.0.2", 2));
+  }
+
+  /** Regression test: only the first address of a name was ever tried. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void triesEachAddressOfANameAndStaysWithOneThatResponds(boolean isStale) {
+    othersRespond = isStale;
+    working = "10.0.0.3";
+    PeerProber prober = prober(Runnable::run);
+
+    for (String order :
+        List.of(
+            "10.0.0.1 10.0.0.2 10.0.0.3",
+            "10.0.0.1 10.0.0.3 10.0.0.2",
+            "10.0.0.2 10.0.0.1 10.0.0.3")) {
+      dns.put("n2", order);
+      prober.step();
+    }
+    membership.addresses().moveOnFrom(PEER.raft(), new Address(working, 2));
+    prober.step();
+
+    assertThat(membership.addresses().reachability("n2")).isEqualTo(Reachability.REACHABLE);
+    assertThat(membership.addresses().endpoint(PEER.raft()).host()).isEqualTo(working);
   }
 
   @Test
@@ -67,14 +94,26 @@ final class PeerProberTest {
     return new PeerProber(
         membership,
         target ->
-            CompletableFuture.completedFuture(
-                BootstrapResponse.newBuilder()
-                    .setMemberId(target.id())
-                    .setBootstrapped(true)
-                    .build()),
+            !working.isEmpty()
+                    && !membership.addresses().endpoint(target.grpc()).host().equals(working)
+                ? elsewhere()
+                : CompletableFuture.completedFuture(
+                    BootstrapResponse.newBuilder()
+                        .setMemberId(target.id())
+                        .setBootstrapped(true)
+                        .build()),
         host ->
-            Optional.ofNullable(dns.get(host)).orElseThrow(() -> new UnknownHostException(host)),
+            Optional.ofNullable(dns.get(host))
+                .map(ips -> List.of(ips.split(" ", -1)))
+                .orElseThrow(() -> new UnknownHostException(host)),
         lookups);
+  }
+
+  private CompletableFuture<BootstrapResponse> elsewhere() {
+    return othersRespond
+        ? CompletableFuture.completedFuture(
+            BootstrapResponse.newBuilder().setMemberId("n3").build())
+        : CompletableFuture.failedFuture(new ConnectException("refused"));
   }
 
   private static Member member(String id) {

@@ -59,6 +59,7 @@ class MetricsPageTest {
       metrics.watch(dispatchers);
       metrics.watch(leader.timer.tasks());
       metrics.watchPatterns(() -> 0);
+      metrics.onReplicated("n2", 1);
       metrics.watch(leader.shards);
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));

@@ -26,7 +26,8 @@ record ScriptedDelivery(int subscriptions, Lag lag) implements Delivery {
   }
 
   @Override
-  public CompletableFuture<Subscription> read(Subject subject, Start start, Outbound outbound) {
+  public CompletableFuture<Subscription> read(
+      Subject subject, Start start, boolean skipsRemoved, Outbound outbound) {
     throw new UnsupportedOperationException("metrics only count");
   }
 

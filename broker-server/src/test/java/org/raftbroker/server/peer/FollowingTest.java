@@ -27,12 +27,13 @@ import org.raftbroker.engine.subscription.ReceivingClient;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.SubjectBounds;
+import org.raftbroker.raft.read.SubjectBounds;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
@@ -217,7 +218,8 @@ final class FollowingTest {
     assertThat(reason(() -> shard.reads().fetch(ORDERS, 6).join())).isEqualTo(Reason.ID_RESERVED);
     assertThat(reason(() -> shard.reads().fetch(ORDERS, 8).join()))
         .isEqualTo(Reason.ID_NOT_PUBLISHED);
-    assertThat(shard.reads().bounds(ORDERS, true).join()).isEqualTo(new SubjectBounds(1, 7));
+    assertThat(shard.reads().bounds(ORDERS, true).join())
+        .isEqualTo(new SubjectBounds(1, 7, 5, List.of()));
     MessageRange run = shard.reads().read(ORDERS, 2, 1, 7).join();
     assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(2L);
     assertThat(run.completeTo()).isEqualTo(2);
@@ -310,7 +312,7 @@ final class FollowingTest {
   }
 
   private static NewMessage message(Subject subject) {
-    return new NewMessage(subject, ByteString.copyFromUtf8("m"), 0, Map.of(), null);
+    return NewMessages.of(subject, ByteString.copyFromUtf8("m"), 0, Map.of(), null);
   }
 
   private static long[] ids(long to) {

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.address.Member;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.MessageResponse;
@@ -308,6 +308,6 @@ final class PeerConnectionsTest {
         Submission.NO_ORIGIN,
         0,
         new AppendBatch(
-            List.of(new NewMessage(ORDERS, ByteString.copyFromUtf8(body), 0, Map.of(), null))));
+            List.of(NewMessages.of(ORDERS, ByteString.copyFromUtf8(body), 0, Map.of(), null))));
   }
 }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.ratis.RatisLogFormat;
@@ -160,7 +160,7 @@ final class DatabaseRestoreTest implements InstantSource {
     return node.of(ORDERS)
         .shard
         .publish(
-            List.of(new NewMessage(ORDERS, ByteString.EMPTY, expirationSeconds, Map.of(), null)))
+            List.of(NewMessages.of(ORDERS, ByteString.EMPTY, expirationSeconds, Map.of(), null)))
         .join()
         .id(0);
   }

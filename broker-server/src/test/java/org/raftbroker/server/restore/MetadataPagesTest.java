@@ -13,6 +13,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.apply.RecoveryRules;
@@ -30,7 +31,7 @@ final class MetadataPagesTest {
     var reminders =
         Collections.nCopies(
             REMINDERS,
-            new NewMessage(MAIL, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 60_000));
+            NewMessages.of(MAIL, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 60_000));
     try (TestShard original = new TestShard(directory.resolve("original"));
         TestShard recovered = new TestShard(directory.resolve("recovered"))) {
       original.apply(new Command.ReplaceGroup("g", Group.NO_REVISION, group));

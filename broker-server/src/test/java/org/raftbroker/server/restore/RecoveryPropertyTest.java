@@ -38,8 +38,8 @@ import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -265,7 +265,7 @@ final class RecoveryPropertyTest {
       return node.of(subject)
           .shard
           .publish(
-              List.of(new NewMessage(subject, ByteString.copyFromUtf8(body), 0, Map.of(), null)))
+              List.of(NewMessages.of(subject, ByteString.copyFromUtf8(body), 0, Map.of(), null)))
           .join()
           .id(0);
     }
@@ -288,7 +288,7 @@ final class RecoveryPropertyTest {
 
     private Outcome appendEvents(long expectedLastId) {
       var rest = Collections.nCopies(APPEND_MESSAGES - 1, new Content(ByteString.EMPTY, Map.of()));
-      var first = new NewMessage(EVENTS, ByteString.EMPTY, 0, Map.of(), null, expectedLastId, 0);
+      var first = NewMessages.of(EVENTS, ByteString.EMPTY, 0, Map.of(), null, expectedLastId, 0);
       return node.of(EVENTS).shard.publish(List.of(first.followedBy(rest))).join();
     }
 

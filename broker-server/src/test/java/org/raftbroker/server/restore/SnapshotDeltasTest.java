@@ -31,6 +31,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroup;
@@ -269,7 +270,7 @@ final class SnapshotDeltasTest {
           .shard
           .publish(
               List.of(
-                  new NewMessage(
+                  NewMessages.of(
                       subject,
                       ByteString.EMPTY,
                       0,

@@ -25,18 +25,18 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogGroupSettings;
-import org.raftbroker.raft.GroupCommitConfig;
-import org.raftbroker.raft.LocalReplica;
-import org.raftbroker.raft.ReadAheadCache;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.read.LocalReplica;
+import org.raftbroker.raft.read.ReadAheadCache;
 import org.raftbroker.raft.retention.MaxAgeTask;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.MessageRange;
@@ -120,7 +120,7 @@ class TieredStorageTest {
             new Group("stuck", settings, 1, 1, 1, 1, 0, Progress.NONE)));
     replica
         .shard
-        .publish(List.of(new NewMessage(ORDERS, ByteString.EMPTY, 90_000, Map.of(), null)))
+        .publish(List.of(NewMessages.of(ORDERS, ByteString.EMPTY, 90_000, Map.of(), null)))
         .join();
     replica.publish(Stream.of("orders"));
     run(40);
@@ -187,7 +187,7 @@ class TieredStorageTest {
     afterLookups(lookups, evict, Command.expire(9));
     assertThat(reads.readNow(ORDERS, 1, 999).join().messages()).hasSize(3);
 
-    var message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null);
+    var message = NewMessages.of(ORDERS, ByteString.EMPTY, 0, Map.of(), null);
     afterLookups(lookups, new Command.AppendBatch(List.of(message)));
     MessageRange tail = reads.readNow(ORDERS, 4, 999).join();
     assertThat(tail.completeTo()).isLessThanOrEqualTo(3L + tail.messages().size());

@@ -43,6 +43,26 @@ final class ConnectionLimitTest {
     assertThat(probe).allMatch(EmbeddedChannel::isOpen);
   }
 
+  @Test
+  void ipv6HostCannotEvictOthersWithManyAddresses() {
+    List<EmbeddedChannel> other = connect(2, "fd00:9::7", null);
+
+    for (int i = 0; i < 100; i++) {
+      connect(1, "fd00:bad::" + i, null);
+    }
+
+    assertThat(other).allMatch(EmbeddedChannel::isOpen);
+  }
+
+  @Test
+  void ipv6HostCannotEvictItsNeighbours() {
+    List<EmbeddedChannel> neighbour = connect(2, "fd00:9::7", null);
+
+    connect(100, "fd00:9::66", null);
+
+    assertThat(neighbour).allMatch(EmbeddedChannel::isOpen);
+  }
+
   private List<EmbeddedChannel> connect(int count, String address, @Nullable String client) {
     for (int i = 0; i < count; i++) {
       EmbeddedChannel connection =

@@ -11,10 +11,12 @@ import com.datastax.oss.driver.api.core.type.codec.TypeCodec;
 import com.datastax.oss.driver.api.core.type.codec.TypeCodecs;
 import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
@@ -103,7 +105,9 @@ final class MessageColumns {
             Objects.requireNonNull(row.get(HEADERS, TEXT_MAP)),
             null,
             NewMessage.ANY_HEAD,
-            deliverAt == 0 ? 0 : deliverAt - publishedAt);
+            deliverAt == 0 ? 0 : deliverAt - publishedAt,
+            List.of(),
+            Publisher.NONE);
     return MessageFrame.encode(
         message,
         id(row),

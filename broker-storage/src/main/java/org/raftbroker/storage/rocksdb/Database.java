@@ -343,6 +343,18 @@ final class Database implements AutoCloseable {
     }
   }
 
+  /**
+   * Adds rows with distinct keys to a batch, in key order. The memtable then finds each row's place
+   * near the previous row, instead of searching from the top. Sorts the list.
+   */
+  static void putSorted(WriteBatch batch, ColumnFamilyHandle family, List<Row> rows)
+      throws RocksDBException {
+    rows.sort((one, other) -> Arrays.compareUnsigned(one.key, other.key));
+    for (Row row : rows) {
+      batch.put(family, row.key, row.value);
+    }
+  }
+
   /** Like {@link #write}, for a caller that does not keep the database open. */
   void update(WriteBatch batch) {
     whileOpen(

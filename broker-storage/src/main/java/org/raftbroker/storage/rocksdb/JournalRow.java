@@ -22,6 +22,8 @@ import org.raftbroker.storage.JournalPosition;
  * <p>An instance reads one row, range by range, and is confined to one thread.
  */
 final class JournalRow {
+  private static final int USUAL_RANGE_BYTES = 32;
+
   private final JournalPosition entry;
   private final byte[] value;
   private final CodedInputStream in;
@@ -67,8 +69,9 @@ final class JournalRow {
 
   /** Encodes some or all ranges of an entry, in order. */
   static byte[] encode(List<Range> ranges) {
-    ByteArrayOutputStream row = new ByteArrayOutputStream();
-    CodedOutputStream out = CodedOutputStream.newInstance(row, 512);
+    int usualBytes = USUAL_RANGE_BYTES * ranges.size();
+    ByteArrayOutputStream row = new ByteArrayOutputStream(usualBytes);
+    CodedOutputStream out = CodedOutputStream.newInstance(row, Math.min(usualBytes, 512));
     try {
       int offset = 0;
       for (Range range : ranges) {

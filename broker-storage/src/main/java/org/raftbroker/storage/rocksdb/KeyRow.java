@@ -49,7 +49,15 @@ final class KeyRow {
 
   /** Returns the key's prefix, which identifies its row. */
   static String beginning(String key) {
-    return end(key) == ALONE ? key : key.substring(0, key.length() - 1);
+    return key.substring(0, beginningLength(key));
+  }
+
+  static boolean hasBeginning(String key, String beginning) {
+    return beginningLength(key) == beginning.length() && key.startsWith(beginning);
+  }
+
+  private static int beginningLength(String key) {
+    return end(key) == ALONE ? key.length() : key.length() - 1;
   }
 
   private static int end(String key) {
@@ -59,6 +67,11 @@ final class KeyRow {
   @Nullable KeyState get(long subjectNumber, String key) {
     Known known = find(end(key));
     return known != null && known.subjectNumber == subjectNumber ? known.state : null;
+  }
+
+  /** Returns whether no subject has the key, either in this row or spilled from it. */
+  boolean lacks(String key) {
+    return !ends.get(end(key)) && !hasSpilled();
   }
 
   /** Returns whether the row has this key for another subject. */

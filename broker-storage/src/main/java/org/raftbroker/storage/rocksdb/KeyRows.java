@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
@@ -24,6 +25,9 @@ import org.rocksdb.WriteBatch;
  * thread.
  */
 final class KeyRows {
+  /** The subject number of the keys that belong to the shard itself. */
+  static final long NO_SUBJECT = 0;
+
   /**
    * The prefix of keys whose rows are shared by all subjects. If several subjects use the same key
    * with this prefix, the first subject stores it in the shared row, and the others in their own
@@ -44,11 +48,11 @@ final class KeyRows {
   private final Map<Name, KeyRow> recent = new HashMap<>();
   private long recentBytes;
 
+  // Consecutive keys usually share a row, and reusing its name saves copying and hashing it.
+  private Name lastName = new Name(NO_SUBJECT, "");
+
   /** The name of a row; {@code subjectNumber} is 0 if the row belongs to all subjects. */
   private record Name(long subjectNumber, String beginning) {
-    static Name of(long subjectNumber, String key) {
-      return ofSubject(key.charAt(0) == OF_ALL_SUBJECTS ? 0 : subjectNumber, key);
-    }
 
     static Name ofSubject(long subjectNumber, String key) {
       return new Name(subjectNumber, KeyRow.beginning(key));
@@ -65,11 +69,25 @@ final class KeyRows {
 
   /** Returns the state of a key, even if it has expired, or null if none is stored. */
   @Nullable KeyState find(long subjectNumber, String key) {
-    KeyRow row = row(Name.of(subjectNumber, key));
+    KeyRow row = row(name(subjectNumber, key));
     KeyState state = row.get(subjectNumber, key);
     return state == null && row.hasSpilled()
         ? row(Name.ofSubject(subjectNumber, key)).get(subjectNumber, key)
         : state;
+  }
+
+  /** Returns true only if no subject has the key. It is cheaper than finding a subject's number. */
+  boolean isUnused(String key) {
+    return key.charAt(0) == OF_ALL_SUBJECTS && row(name(NO_SUBJECT, key)).lacks(key);
+  }
+
+  /** Returns the name of the row in which a key is stored unless it has spilled. */
+  private Name name(long subjectNumber, String key) {
+    long number = key.charAt(0) == OF_ALL_SUBJECTS ? NO_SUBJECT : subjectNumber;
+    if (number != lastName.subjectNumber || !KeyRow.hasBeginning(key, lastName.beginning)) {
+      lastName = Name.ofSubject(number, key);
+    }
+    return lastName;
   }
 
   private KeyRow row(Name name) {
@@ -94,8 +112,9 @@ final class KeyRows {
       unlisted.add(name);
     }
     for (Changes.NewKey key : changes.keys()) {
-      long number = RocksShardStore.numberIn(changes, key.subject());
-      Name name = Name.of(number, key.key());
+      Subject subject = key.subject();
+      long number = subject == null ? NO_SUBJECT : RocksShardStore.numberIn(changes, subject);
+      Name name = name(number, key.key());
       KeyRow row = changed.computeIfAbsent(name, this::row);
       if (row.isTakenFrom(number, key.key())) {
         row.spill(key.state().forgottenAtMillis());

@@ -41,10 +41,16 @@ record MessageLog(Database db) {
   private static final int MIN_CONSUMED_FRAME_BYTES = 1024;
 
   /**
-   * An entry with this many messages of a single subject stays inline. Such rows arrive in key
-   * order anyway, and are cheapest to read with one scan.
+   * An entry with this many small messages of a single subject stays inline. Such rows arrive in
+   * key order anyway, and are cheapest to read with one scan.
    */
   private static final int MIN_RUN_MESSAGES = 16;
+
+  /**
+   * The limit for the frames of such an entry. Compaction rewrites them together with other
+   * subjects' rows, and a scan saves little once each frame fills a block.
+   */
+  private static final int MIN_RUN_FRAME_BYTES = 16 * 1024;
 
   /** For fewer frames, creating an iterator costs more than it saves. */
   private static final int MIN_SCANNED_FRAMES = 16;
@@ -70,23 +76,26 @@ record MessageLog(Database db) {
   long[] write(WriteBatch batch, Changes changes, ToLongFunction<Subject> numbers)
       throws RocksDBException {
     boolean isRun = changes.subjects().size() == 1 && changes.messages().size() >= MIN_RUN_MESSAGES;
-    boolean usesLog = !isRun && !LegacyFormat.INLINE_FRAMES.appliesAt(changes.level());
+    boolean usesLog = !LegacyFormat.INLINE_FRAMES.appliesAt(changes.level());
     Set<Subject> queued = new HashSet<>();
     changes.groups().wakeups().forEach(wakeup -> queued.add(wakeup.key().subject()));
     long[] positions = new long[changes.messages().size()];
+    List<Row> rows = new ArrayList<>(positions.length);
     for (int offset = 0; offset < positions.length; offset++) {
       StoredMessage message = changes.messages().get(offset);
       long number = numbers.applyAsLong(message.subject());
       long position = position(changes.logIndex(), offset);
-      int minBytes = minFrameBytes(changes.archive().open() || queued.contains(message.subject()));
+      boolean isConsumed = changes.archive().open() || queued.contains(message.subject());
+      int minBytes = isRun ? MIN_RUN_FRAME_BYTES : minFrameBytes(isConsumed);
       byte[] value = message.frame();
       positions[offset] = usesLog && value.length >= minBytes ? position : FramePointer.INLINE;
       if (positions[offset] != FramePointer.INLINE) {
         batch.put(db.frames(), Rows.frameKey(position, number, message.id()), value);
         value = FramePointer.to(position, value).value();
       }
-      batch.put(db.messages, Rows.messageKey(number, message.id()), value);
+      rows.add(new Row(Rows.messageKey(number, message.id()), value));
     }
+    Database.putSorted(batch, db.messages, rows);
     return positions;
   }
 

@@ -50,6 +50,11 @@ public final class RocksShardStore implements AutoCloseable {
    */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
+  // The usual size of the rows that an entry writes, apart from frames.
+  private static final int ENTRY_ROW_BYTES = 512;
+  private static final int SUBJECT_ROW_BYTES = 256;
+  private static final int MESSAGE_ROW_BYTES = 128;
+
   final Database db;
   private final RocksShardView view = new RocksShardView(this);
   private final RocksShardReader reader = new RocksShardReader.Direct(this);
@@ -244,7 +249,8 @@ public final class RocksShardStore implements AutoCloseable {
   private void put(Changes changes) throws RocksDBException {
     long lastNumber = position.lastSubjectNumber();
     long count = subjectCount;
-    try (WriteBatch batch = new WriteBatch()) {
+    List<Row> states = new ArrayList<>();
+    try (WriteBatch batch = new WriteBatch(batchBytes(changes))) {
       for (Map.Entry<Subject, SubjectState> entry : changes.subjects().entrySet()) {
         SubjectState state = entry.getValue();
         lastNumber = Math.max(lastNumber, state.number());
@@ -262,12 +268,13 @@ public final class RocksShardStore implements AutoCloseable {
         // If the entry archives backlog ranges, the cached states no longer reflect the state
         // before the entry.
         if (!changes.archived().isEmpty() || !subjectRows.mayLag(entry.getKey(), state)) {
-          batch.put(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state));
+          states.add(new Row(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state)));
         }
         if (state.number() > position.lastSubjectNumber()) {
           batch.put(Rows.numbers(Rows.NAME, state.number()), entry.getKey().utf8());
         }
       }
+      Database.putSorted(batch, db.rows, states);
       putMessages(batch, changes);
       for (Changes.ReservedRange run : changes.reserved()) {
         batch.put(
@@ -351,6 +358,15 @@ public final class RocksShardStore implements AutoCloseable {
       failed = true;
       throw e;
     }
+  }
+
+  /** Estimates a batch's size, because a batch copies its rows whenever it grows. */
+  private static int batchBytes(Changes changes) {
+    int bytes = ENTRY_ROW_BYTES + SUBJECT_ROW_BYTES * changes.subjects().size();
+    for (StoredMessage message : changes.messages()) {
+      bytes += MESSAGE_ROW_BYTES + message.frame().length;
+    }
+    return bytes;
   }
 
   private void putMessages(WriteBatch batch, Changes changes) throws RocksDBException {
@@ -464,6 +480,9 @@ public final class RocksShardStore implements AutoCloseable {
    * shows that there are none.
    */
   private void deleteReservedRanges(WriteBatch batch, Changes changes) throws RocksDBException {
+    if (changes.kept().forgotten().isEmpty()) {
+      return;
+    }
     long[] numbers =
         changes.kept().forgotten().stream()
             .mapToLong(subject -> numberIn(changes, subject))
@@ -516,11 +535,13 @@ public final class RocksShardStore implements AutoCloseable {
   private static void putNewOutcomes(
       WriteBatch batch, long origin, long writtenSequence, OriginState state)
       throws RocksDBException {
-    for (Map.Entry<Long, Outcome> outcome :
-        state.outcomes().tailMap(writtenSequence + 1).entrySet()) {
-      batch.put(
-          Rows.originKey(origin, (int) (outcome.getKey() % OriginState.WINDOW)),
-          new OriginRow(outcome.getKey(), state.lastTimeMillis(), outcome.getValue()).value());
+    long sequence = state.lastSequence() - state.outcomes().size();
+    for (Outcome outcome : state.outcomes()) {
+      if (++sequence > writtenSequence) {
+        batch.put(
+            Rows.originKey(origin, (int) (sequence % OriginState.WINDOW)),
+            new OriginRow(sequence, state.lastTimeMillis(), outcome).value());
+      }
     }
   }
 

@@ -77,9 +77,17 @@ final class RocksShardView extends RocksShardReader.Direct implements ShardView 
   }
 
   @Override
-  public @Nullable KeyState key(Subject subject, String key, long nowMillis) {
-    SubjectState state = subject(subject);
-    KeyState known = state == null ? null : store.keys.find(state.number(), key);
+  public @Nullable KeyState key(@Nullable Subject subject, String key, long nowMillis) {
+    if (store.keys.isUnused(key)) {
+      return null;
+    }
+    KeyState known;
+    if (subject == null) {
+      known = store.keys.find(KeyRows.NO_SUBJECT, key);
+    } else {
+      SubjectState state = subject(subject);
+      known = state == null ? null : store.keys.find(state.number(), key);
+    }
     return known == null || known.forgottenAtMillis() <= nowMillis ? null : known;
   }
 

@@ -4,7 +4,10 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -50,7 +53,7 @@ import org.raftbroker.storage.VersionedMap;
  * B logIndex                           the unarchived ranges of an entry: {@link BacklogRows}
  * A number fromId                      toId, expiry window, skipped: an evicted range, stored only in the archive
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
- * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects
+ * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects, or publisher epochs
  * L time number prefix                 (empty) expiry index for the idempotency keys in a K row
  * O origin slot                        deduplication record: sequence, log time, outcome; slot = sequence modulo window size
  * J time logIndex                      the IDs that an entry assigned to messages: {@link Journal}
@@ -130,6 +133,9 @@ final class Rows {
   static final byte DEAD_RANGE = 'y';
 
   private static final int GAP_BYTES = 16;
+
+  private static final VarHandle LONG =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
   private Rows() {}
 
@@ -444,11 +450,12 @@ final class Rows {
   }
 
   static byte[] numbers(byte tag, long... numbers) {
-    ByteBuffer key = ByteBuffer.allocate(1 + 8 * numbers.length).put(tag);
-    for (long number : numbers) {
-      key.putLong(number);
+    byte[] key = new byte[1 + 8 * numbers.length];
+    key[0] = tag;
+    for (int i = 0; i < numbers.length; i++) {
+      LONG.set(key, 1 + 8 * i, numbers[i]);
     }
-    return key.array();
+    return key;
   }
 
   static byte[] numbersAndText(String text, byte tag, long... numbers) {
@@ -459,7 +466,7 @@ final class Rows {
 
   /** Returns a key's numeric component at the given zero-based position. */
   static long number(byte[] key, int position) {
-    return ByteBuffer.wrap(key).getLong(1 + 8 * position);
+    return (long) LONG.get(key, 1 + 8 * position);
   }
 
   /** Returns the text that follows the given count of numeric components in a key. */

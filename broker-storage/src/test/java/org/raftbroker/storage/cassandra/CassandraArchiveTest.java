@@ -30,6 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -128,7 +129,7 @@ final class CassandraArchiveTest {
     for (int n = 0; n < 2_000; n++) {
       var subject = new Subject("quiet." + headerCount + "." + n);
       ByteString body = ByteString.copyFrom(new byte[n / 2]);
-      var delayed = new NewMessage(subject, body, 0, headers, null, NewMessage.ANY_HEAD, 500);
+      var delayed = NewMessages.of(subject, body, 0, headers, null, NewMessage.ANY_HEAD, 500);
       written.add(message(delayed, 1, now, now + 3_600_000));
     }
 
@@ -145,7 +146,7 @@ final class CassandraArchiveTest {
     long expires = System.currentTimeMillis() + 3_600_000;
     StoredMessage written =
         message(
-            new NewMessage(
+            NewMessages.of(
                 subject,
                 ByteString.copyFromUtf8("body"),
                 0,

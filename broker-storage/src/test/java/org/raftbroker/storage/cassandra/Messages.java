@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Random;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
@@ -26,7 +27,7 @@ final class Messages {
     byte[] body = new byte[bodyBytes];
     new Random(id).nextBytes(body);
     return message(
-        new NewMessage(subject, ByteString.copyFrom(body), 0, Map.of(), null),
+        NewMessages.of(subject, ByteString.copyFrom(body), 0, Map.of(), null),
         id,
         publishedAtMillis,
         expiresAtMillis);

@@ -10,6 +10,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
@@ -72,7 +73,7 @@ final class DiskFormatTest {
   /** Messages are stored in wire format, so that reads need no re-encoding. */
   @Test
   void messageEncodingIsStable() {
-    NewMessage message = new NewMessage(new Subject("a"), BODY, 0, Map.of("k", "v"), null, 0, 6);
+    NewMessage message = NewMessages.of(new Subject("a"), BODY, 0, Map.of("k", "v"), null, 0, 6);
 
     assertBytes(
         MessageFrame.encode(message, 2, 4, 5, 1, 8),

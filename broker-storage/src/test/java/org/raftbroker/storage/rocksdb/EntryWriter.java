@@ -14,6 +14,7 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -82,7 +83,7 @@ public final class EntryWriter {
   EntryWriter append(Subject subject, byte[] body, long expiresAtMillis) {
     SubjectState state = state(subject);
     long id = state.lastId() + 1;
-    NewMessage message = new NewMessage(subject, ByteString.copyFrom(body), 0, Map.of(), null);
+    NewMessage message = NewMessages.of(subject, ByteString.copyFrom(body), 0, Map.of(), null);
     int checksum = MessageFrame.checksum(state.head().checksum(), id, message.body());
     byte[] frame =
         MessageFrame.encode(

@@ -40,6 +40,19 @@ final class KeyRowTest {
   }
 
   @Test
+  void lacksNoKeyOnceAKeyHasSpilled() {
+    KeyRow row = new KeyRow();
+    row.put(1, "key-a", new KeyState(1, 1, 10));
+    assertThat(row.lacks("key-a")).isFalse();
+    assertThat(row.lacks("key-b")).isTrue();
+
+    row.spill(20);
+    row.forget(10);
+
+    assertThat(row.lacks("key-a")).isFalse();
+  }
+
+  @Test
   void decodesOnDiskFormat() {
     String a = "61" + "02" + "0e" + "0500000000000000" + "14";
     String b = "62" + "02" + "01" + "0600000000000000" + "02";

@@ -412,6 +412,22 @@ final class MessageLogTest {
     }
   }
 
+  /** Regression test: compaction rewrote such batches, which took a fifth of the CPU time. */
+  @Test
+  void storesTheLargeFramesOfABatchOfOneSubjectInTheLog() {
+    EntryWriter next = entry(store, 1);
+    for (int i = 0; i < 20; i++) {
+      next.append(ORDERS, body(i % 2 == 0 ? 16_384 : 16_000));
+    }
+
+    next.write();
+
+    assertThat(frames()).isEqualTo(10);
+    assertThat(store.reader().read(ORDERS, 1, Integer.MAX_VALUE))
+        .map(StoredMessage::id)
+        .containsExactlyElementsOf(LongStream.rangeClosed(1, 20).boxed().toList());
+  }
+
   @Test
   void keepsLargerFramesInlineWithAnArchive() {
     entry(store, 1).openArchive().append(ORDERS, body(512)).append(ORDERS, body(1024)).write();

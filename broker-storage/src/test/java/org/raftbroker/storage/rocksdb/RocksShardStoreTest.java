@@ -349,9 +349,10 @@ final class RocksShardStoreTest {
     OriginState origin = Objects.requireNonNull(before.get(-5L));
     assertThat(origin.lastSequence()).isEqualTo(40);
     assertThat(origin.outcomes()).hasSize(OriginState.WINDOW);
-    assertThat(origin.outcomes())
-        .containsEntry(39L, new Outcome(new long[] {20, 40}, new int[] {1}))
-        .doesNotContainKey(32L);
+    assertThat(origin.outcome(39)).isEqualTo(new Outcome(new long[] {20, 40}, new int[] {1}));
+    assertThat(origin.outcome(33)).isNotNull();
+    assertThat(origin.outcome(32)).isNull();
+    assertThat(origin.outcome(41)).isNull();
 
     reopen();
 

@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -202,7 +203,7 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns a publisher with its own stream. The caller must close it. */
   public Publisher publisher() {
-    return newPublisher().waitWhileThrottled();
+    return newPublisher();
   }
 
   private Publisher newPublisher() {
@@ -223,16 +224,36 @@ public final class BrokerClient implements AutoCloseable {
    * message, or if the last one has expired or was removed.
    */
   public CompletableFuture<Optional<MessageResponse>> last(String subject) {
+    return fetchLast(subject, Optional::of, gone -> Optional.empty());
+  }
+
+  /**
+   * Reads a subject's last message like {@link #last}, and also returns its ID if it is gone. Needs
+   * 1.5 nodes.
+   */
+  public CompletableFuture<Head> head(String subject) {
+    return fetchLast(
+        subject,
+        message -> new Head(message.getId(), Optional.of(message)),
+        gone ->
+            new Head(
+                gone.lastId()
+                    .orElseThrow(() -> BrokerClientException.outdated("head", "1.5", gone.node())),
+                Optional.empty()));
+  }
+
+  private <R> CompletableFuture<R> fetchLast(
+      String subject, Function<MessageResponse, R> found, Function<BrokerClientException, R> gone) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setLast(true).build();
     return UnaryCall.map(
         call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS),
-        Optional::of,
+        found,
         failure -> {
           if (failure.code() == Status.Code.NOT_FOUND) {
-            return Optional.empty();
+            return gone.apply(failure);
           }
           throw failure.reason().equals("ID_INVALID")
-              ? BrokerClientException.outdated("last", failure.node())
+              ? BrokerClientException.outdated("last", "1.4", failure.node())
               : failure;
         });
   }
@@ -245,16 +266,23 @@ public final class BrokerClient implements AutoCloseable {
   /**
    * Reads a subject or a pattern to its end. The stream includes every message that was
    * acknowledged before this call, and never ends inside an append. It survives node failures like
-   * a {@link Subscription}, and throws {@link BrokerClientException} like one. Close the stream
-   * unless it is read completely.
+   * a {@link Subscription}, and throws {@link BrokerClientException} like one. A read of one
+   * subject fails with {@code MESSAGE_REMOVED} if a message after its start has expired or was
+   * removed. Close the stream unless it is read completely.
    */
   public Stream<MessageResponse> read(String subject, StartAt start) throws InterruptedException {
+    return read(subject, ReadOptions.from(start));
+  }
+
+  /** Reads like {@link #read(String, StartAt)}, with options. */
+  public Stream<MessageResponse> read(String subject, ReadOptions read)
+      throws InterruptedException {
     var options =
         SubscriptionOptions.of(subject)
-            .startingAt(start)
+            .startingAt(read.start())
             .withProgress()
             .resumingFor(times.retryFor());
-    Subscription subscription = new Subscription(nodes, options, times, true);
+    Subscription subscription = new Subscription(nodes, options, times, read);
     subscription.open();
     return subscription.messages();
   }
@@ -272,7 +300,7 @@ public final class BrokerClient implements AutoCloseable {
    *     timeout
    */
   public Subscription subscribe(SubscriptionOptions options) throws InterruptedException {
-    Subscription subscription = new Subscription(nodes, options, times, false);
+    Subscription subscription = new Subscription(nodes, options, times, null);
     subscription.open();
     return subscription;
   }
@@ -574,15 +602,33 @@ public final class BrokerClient implements AutoCloseable {
     private Connection connect(String address) {
       Function<String, ManagedChannelBuilder<?>> factory = connector;
       if (factory != null) {
-        return new Connection(open(factory.apply(address)), () -> open(factory.apply(address)));
+        return new Connection(() -> open(factory.apply(address)), true);
       }
       Callable<ChannelCredentials> source = reload;
-      Connection connection =
-          new Connection(
-              open(Grpc.newChannelBuilder(address, credentials)),
-              source == null ? null : () -> open(Grpc.newChannelBuilder(address, source.call())));
-      connection.reload(); // the first use of an address can be long after the client was built
-      return connection;
+      AtomicReference<ChannelCredentials> current = new AtomicReference<>(credentials);
+      return new Connection(
+          () ->
+              open(
+                  Grpc.newChannelBuilder(
+                      address,
+                      source == null
+                          ? current.get()
+                          : current.updateAndGet(previous -> reloaded(source, previous)))),
+          source != null);
+    }
+
+    private static ChannelCredentials reloaded(
+        Callable<ChannelCredentials> source, ChannelCredentials previous) {
+      try {
+        return source.call();
+      } catch (Exception e) {
+        System.getLogger(BrokerClient.class.getName())
+            .log(
+                System.Logger.Level.WARNING,
+                "cannot reload the TLS credentials; keeping the previous credentials: {0}",
+                e.toString());
+        return previous;
+      }
     }
 
     private ManagedChannel open(ManagedChannelBuilder<?> channel) {

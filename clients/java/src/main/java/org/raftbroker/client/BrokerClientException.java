@@ -122,22 +122,13 @@ public final class BrokerClientException extends RuntimeException {
     return new BrokerClientException(text, Code.RESOURCE_EXHAUSTED, "", text, details, null);
   }
 
-  /** Returns the error for a message that breaks every stream on which it is sent. */
-  static BrokerClientException undeliverable(int bytes, BrokerClientException last) {
-    String text =
-        "every stream broke while sending this message of %d bytes; a proxy probably limits the request size, such as nginx with client_max_body_size"
-            .formatted(bytes);
-    return new BrokerClientException(
-        last.node + ": " + text, Code.RESOURCE_EXHAUSTED, last.node, text, null, last);
-  }
-
   /** Returns the error for a method that a node is too old for. */
-  static BrokerClientException outdated(String method, String node) {
+  static BrokerClientException outdated(String method, String release, String node) {
     var info = ErrorInfo.newBuilder().setReason("SERVER_TOO_OLD").build();
     return of(
         com.google.rpc.Status.newBuilder()
             .setCode(Code.UNIMPLEMENTED.value())
-            .setMessage(method + " needs RaftBroker 1.4")
+            .setMessage(method + " needs RaftBroker " + release)
             .addDetails(Any.pack(info))
             .build(),
         node);
@@ -181,7 +172,10 @@ public final class BrokerClientException extends RuntimeException {
     return retryAfter;
   }
 
-  /** Returns the ID of the subject's last message if the reason is {@code UNEXPECTED_LAST_ID}. */
+  /**
+   * Returns the ID of the subject's last message if the reason is {@code UNEXPECTED_LAST_ID}, or if
+   * that message was requested and is gone.
+   */
   public OptionalLong lastId() {
     return lastId == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(lastId));
   }
@@ -218,16 +212,6 @@ public final class BrokerClientException extends RuntimeException {
       }
     }
     return false;
-  }
-
-  /** Returns whether the node has declined the request, which then had no effect. */
-  boolean isRejection() {
-    return !isOutage() && code != Code.INTERNAL;
-  }
-
-  /** Returns whether a proxy or the network ended the call. */
-  boolean isTransportFailure() {
-    return isOutage() && reason.isEmpty() && code != Code.DEADLINE_EXCEEDED;
   }
 
   boolean isTokenFailure() {

@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import io.grpc.Context;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -9,10 +10,10 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Completes the futures returned to callers, which runs their callbacks. A blocking callback never
- * delays the client's internal threads, and delays other futures only briefly. A single thread runs
- * all fast callbacks, and a standby thread takes over if that thread blocks. Idle threads exit.
- * Thread-safe.
+ * Completes the futures returned to callers, which runs their callbacks in the context of the call.
+ * A blocking callback never delays the client's internal threads, and delays other futures only
+ * briefly. A single thread runs all fast callbacks, and a standby thread takes over if that thread
+ * blocks. Idle threads exit. Thread-safe.
  */
 final class Callbacks {
   private static final long STUCK_NANOS = 1_000_000;
@@ -31,13 +32,19 @@ final class Callbacks {
   }
 
   <T> CompletableFuture<T> handOver(CompletableFuture<T> own, CompletableFuture<T> copy) {
+    // The OpenTelemetry agent keeps its trace context in gRPC's. A fork has no deadline.
+    Context caller = Context.current().fork();
     var unused =
         own.whenComplete(
             (value, failure) ->
                 add(
-                    failure == null
-                        ? () -> copy.complete(value)
-                        : () -> copy.completeExceptionally(failure)));
+                    caller.wrap(
+                        () -> {
+                          var unusedResult =
+                              failure == null
+                                  ? copy.complete(value)
+                                  : copy.completeExceptionally(failure);
+                        })));
     // Unlike a dependent stage, allOf does not count as reading the result; see UnreadFailures.
     var unusedToo =
         CompletableFuture.allOf(copy).whenComplete((value, failure) -> own.cancel(false));

@@ -1,6 +1,5 @@
 package org.raftbroker.client;
 
-import io.grpc.ConnectivityState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -47,11 +46,6 @@ final class Nodes implements AutoCloseable {
     observer.accept(event);
   }
 
-  /** Resets gRPC's connection backoff, which can grow to two minutes. */
-  synchronized void reconnect() {
-    connections.values().forEach(connection -> connection.current().resetConnectBackoff());
-  }
-
   synchronized int count() {
     return addresses.size();
   }
@@ -74,8 +68,15 @@ final class Nodes implements AutoCloseable {
   }
 
   /** Routes publishes to a node until it fails. */
-  synchronized void prefer(String node) {
+  private synchronized void prefer(String node) {
     preferred = node;
+  }
+
+  /** Routes publishes to another node that is connected, or else to the given node. */
+  synchronized void preferOtherThan(String node) {
+    if (addresses.stream().noneMatch(other -> !other.equals(node) && follow(other))) {
+      prefer(node);
+    }
   }
 
   /**
@@ -89,7 +90,7 @@ final class Nodes implements AutoCloseable {
     }
     // Start connecting if necessary. The client can switch later, when another response repeats the
     // leader hint.
-    boolean connected = channel(named).current().getState(true) == ConnectivityState.READY;
+    boolean connected = channel(named).isConnected();
     if (connected) {
       prefer(named);
     }

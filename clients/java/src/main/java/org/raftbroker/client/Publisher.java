@@ -4,15 +4,14 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import org.raftbroker.client.internal.Message;
 import org.raftbroker.proto.PublishRequest;
 
 /**
@@ -23,22 +22,20 @@ import org.raftbroker.proto.PublishRequest;
  * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight
  * messages are resent to the next node in order, and are still published exactly once. Within a
  * subject, IDs are assigned in call order, also if messages are temporarily rejected with {@code
- * RESOURCE_EXHAUSTED}. A message that times out does not affect later messages, unless {@link
- * #stopOnTimeout} is set. Timeouts do not run while a rate limit slows the publisher down.
+ * RESOURCE_EXHAUSTED}. A message that times out is never stored after a later message, and does not
+ * affect later messages, unless {@link #stopOnTimeout} is set. Timeouts do not run while a rate
+ * limit slows the publisher down.
  *
  * <p>Thread-safe.
  */
 public final class Publisher implements AutoCloseable {
-  private static final long WINDOW_BYTES = 32L * 1024 * 1024;
+  private static final long WINDOW_BYTES = 10 << 20;
 
-  /** The minimum charge per message, which limits the window to 20,000 messages. */
-  private static final long MIN_MESSAGE_BYTES = WINDOW_BYTES / 20_000;
+  /** Fits the highest configurable body size limit, and headers. More would break the stream. */
+  private static final int MAX_MESSAGE_BYTES = (8 << 20) + (64 << 10);
 
   /** The number of publishes after which completed futures are released. */
   private static final int PRUNE_INTERVAL = 1024;
-
-  /** How often a blocked caller asks for stalled messages to be failed. */
-  private static final Duration SHED_INTERVAL = Duration.ofMillis(100);
 
   private final PublishStream stream;
   private final Timeouts times;
@@ -50,7 +47,7 @@ public final class Publisher implements AutoCloseable {
 
   // The futures returned to callers that may still be incomplete. Guarded by this.
   private final List<CompletableFuture<Long>> ids = new ArrayList<>();
-  private final Map<String, Long> bytesBySubject = new HashMap<>();
+
   private long pendingBytes;
   private long calls;
   private boolean closed;
@@ -81,11 +78,6 @@ public final class Publisher implements AutoCloseable {
     return this;
   }
 
-  Publisher waitWhileThrottled() {
-    stream.waitWhileThrottled();
-    return this;
-  }
-
   /** Publishes a message with the given body; see {@link #publish(PublishRequest)}. */
   public CompletableFuture<Long> publish(String subject, ByteString body)
       throws InterruptedException {
@@ -93,9 +85,7 @@ public final class Publisher implements AutoCloseable {
   }
 
   /**
-   * Publishes a message. Blocks, up to the timeout, while 20,000 messages or 32 MiB are pending.
-   * One subject can use half of the space that the other subjects leave. Messages of paused
-   * subjects that block other subjects fail after a sixth of the timeout.
+   * Publishes a message. Blocks while 10 MiB or 20,480 messages are unfinished.
    *
    * @return a future for the message ID. It fails with {@link BrokerClientException} if a node
    *     rejects the message or no node responds in time. If there was no response, the message may
@@ -103,14 +93,14 @@ public final class Publisher implements AutoCloseable {
    * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
-    return enqueue(Texts.checked(inject.apply(message)), System.nanoTime(), times);
+    return enqueue(Texts.checked(inject.apply(message)), true, times);
   }
 
   /** Implements {@link BrokerClient#publish}, whose future also reports interrupts and closing. */
   CompletableFuture<Long> publish(PublishRequest message, Timeouts within) {
     PublishRequest request = Texts.checked(inject.apply(message));
     try {
-      return enqueue(request, System.nanoTime(), within);
+      return enqueue(request, false, within);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return notSent(request, "the thread was interrupted");
@@ -123,43 +113,48 @@ public final class Publisher implements AutoCloseable {
     CompletableFuture<Long> id = failures.new Receipt();
     id.completeExceptionally(
         BrokerClientException.withPrefix(
-            "not published to " + PendingPublish.subjectOf(request),
+            "not published to " + Message.subjectOf(request),
             BrokerClientException.cancelled(why, "")));
     return id;
   }
 
-  private synchronized CompletableFuture<Long> enqueue(
-      PublishRequest request, long startNanos, Timeouts within) throws InterruptedException {
-    String subject = PendingPublish.subjectOf(request);
-    long shedNanos = startNanos;
-    // A subject's own messages count twice, so that a stalled subject leaves room for the others.
-    while (!closed && pendingBytes + bytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {
-      long leftNanos =
-          within.timeout().toNanos() - (System.nanoTime() - stream.timeoutStart(startNanos));
-      if (leftNanos <= 0) {
-        break; // the stream fails a late message without sending it
+  /** A call's timeout includes the wait for room, and a streamed message's timeout does not. */
+  private CompletableFuture<Long> enqueue(
+      PublishRequest request, boolean isStreamed, Timeouts within) throws InterruptedException {
+    long start = PublishStream.now();
+    synchronized (this) {
+      while (!closed && pendingBytes >= WINDOW_BYTES) {
+        long left =
+            isStreamed ? Long.MAX_VALUE : start + within.timeout().toMillis() - PublishStream.now();
+        if (left <= 0) {
+          break; // the sender fails a late message without sending it
+        }
+        wait(left);
       }
-      if (System.nanoTime() - shedNanos >= SHED_INTERVAL.toNanos()) {
-        shedNanos = System.nanoTime();
-        stream.makeRoomFor(subject);
+      if (closed) {
+        throw new IllegalStateException("the publisher is closed");
       }
-      TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, SHED_INTERVAL.toNanos()));
+      return add(
+          stream
+          .new Pending(
+              keys.keyed(request), isStreamed, isStreamed ? PublishStream.now() : start, within));
     }
-    if (closed) {
-      throw new IllegalStateException("the publisher is closed");
-    }
-    PendingPublish pending =
-        new PendingPublish(keys.keyed(request), calls++, stream.timeoutStart(startNanos), within);
-    long bytes = Math.max(pending.bytes(), MIN_MESSAGE_BYTES);
-    charge(subject, bytes);
-    var unused = pending.id.whenComplete((id, failure) -> charge(subject, -bytes));
+  }
+
+  private synchronized CompletableFuture<Long> add(PublishStream.Pending pending) {
+    pendingBytes += pending.bytes;
+    var unused = pending.id.whenComplete((id, failure) -> onFinished(pending));
     CompletableFuture<Long> id = callbacks.handOver(pending.id, failures.new Receipt());
-    if (calls % PRUNE_INTERVAL == 0) {
+    if (++calls % PRUNE_INTERVAL == 0) {
       ids.removeIf(CompletableFuture::isDone);
     }
     ids.add(id);
-    // Send while holding the lock, so that messages are sent in call order.
-    stream.send(pending);
+    if (pending.bytes > MAX_MESSAGE_BYTES) {
+      pending.id.completeExceptionally(
+          BrokerClientException.tooLarge(pending.subject, pending.bytes));
+    } else {
+      stream.send(pending); // under the lock, so that messages are sent in call order
+    }
     return id;
   }
 
@@ -184,23 +179,18 @@ public final class Publisher implements AutoCloseable {
     CountDownLatch responded = new CountDownLatch(1);
     var unused =
         CompletableFuture.allOf(open).whenComplete((all, failure) -> responded.countDown());
-    long beganNanos = System.nanoTime();
-    long leftNanos = nanos;
-    while (leftNanos > 0 && !responded.await(leftNanos, TimeUnit.NANOSECONDS)) {
-      leftNanos = nanos - (System.nanoTime() - stream.timeoutStart(beganNanos));
-    }
+    var unusedToo = responded.await(nanos, TimeUnit.NANOSECONDS);
   }
 
   /**
-   * Stops accepting messages and waits for in-flight messages, up to the client's timeout. The
-   * timeout does not run while a rate limit delays the messages.
+   * Stops accepting messages and waits until each message is stored, has failed or has timed out.
    *
    * @throws BrokerClientException if there are unread failures, as in {@link #flush}
    */
   @Override
   public void close() {
     rejectNewMessages();
-    awaitUnlessInterrupted(times.timeout());
+    awaitUnlessInterrupted(Duration.ofNanos(Long.MAX_VALUE));
     abort();
     onClose.accept(this);
     reportFailures();
@@ -209,7 +199,7 @@ public final class Publisher implements AutoCloseable {
   /** Closes the stream immediately and fails all in-flight messages. */
   void abort() {
     rejectNewMessages();
-    stream.close();
+    stream.abort();
   }
 
   /** Throws if there are unread failures, including those caused by {@link #abort}. */
@@ -236,9 +226,11 @@ public final class Publisher implements AutoCloseable {
     notifyAll();
   }
 
-  private synchronized void charge(String subject, long bytes) {
-    pendingBytes += bytes;
-    bytesBySubject.merge(subject, bytes, (old, added) -> old + added == 0 ? null : old + added);
+  private synchronized void onFinished(PublishStream.Pending pending) {
+    pendingBytes -= pending.bytes;
     notifyAll();
+    if (pending.id.isCancelled()) {
+      stream.withdraw(pending);
+    }
   }
 }

@@ -72,7 +72,6 @@ final class RetryRounds {
         return Duration.ZERO;
       }
       failed = 0;
-      nodes.reconnect();
     }
     return pause(failure.retryAfter().orElse(Duration.ZERO));
   }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +29,7 @@ public final class Subscription implements AutoCloseable {
   private final Nodes nodes;
   private final SubscriptionOptions options;
   private final Timeouts times;
-  private final boolean endsAtHead;
+  private final @Nullable ReadOptions read; // null unless the subscription ends at the head
   private long nextId;
   private ByteString position = ByteString.EMPTY;
   // See SubscribeRequest.last_received_millis.
@@ -39,11 +40,12 @@ public final class Subscription implements AutoCloseable {
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
 
-  Subscription(Nodes nodes, SubscriptionOptions options, Timeouts times, boolean endsAtHead) {
+  Subscription(
+      Nodes nodes, SubscriptionOptions options, Timeouts times, @Nullable ReadOptions read) {
     this.nodes = nodes;
     this.options = options;
     this.times = times;
-    this.endsAtHead = endsAtHead;
+    this.read = read;
   }
 
   /**
@@ -121,8 +123,9 @@ public final class Subscription implements AutoCloseable {
       if (frame.hasProgress()) {
         close();
         if (!hasCaughtUp) {
-          throw BrokerClientException.outdated("read", node);
+          throw BrokerClientException.outdated("read", "1.4", node);
         }
+        Objects.requireNonNull(read).onEnd().accept(frame.getProgress().getHeadId());
       }
       return frame;
     } catch (InterruptedException e) {
@@ -203,7 +206,11 @@ public final class Subscription implements AutoCloseable {
     // arrives.
     SubscribeRequest from = start().request();
     SubscribeRequest.Builder request =
-        from.toBuilder().setSubject(options.subject()).setProgress(true).setEndAtHead(endsAtHead);
+        from.toBuilder()
+            .setSubject(options.subject())
+            .setProgress(true)
+            .setEndAtHead(read != null)
+            .setSkipRemoved(read != null && read.skipsRemoved());
     if (from.hasFromId() && (nextId > 0 || lastReceivedMillis > 0)) {
       request.setLastReceivedMillis(lastReceivedMillis);
     }

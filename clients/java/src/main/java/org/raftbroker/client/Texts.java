@@ -1,6 +1,7 @@
 package org.raftbroker.client;
 
 import java.util.Map;
+import org.raftbroker.client.internal.Message;
 import org.raftbroker.proto.PublishRequest;
 
 /**
@@ -12,7 +13,7 @@ final class Texts {
 
   /** Returns the message if it is valid, and otherwise throws {@link IllegalArgumentException}. */
   static PublishRequest checked(PublishRequest message) {
-    check("the subject", PendingPublish.subjectOf(message));
+    check("the subject", Message.subjectOf(message));
     check("the idempotency key", message.getIdempotencyKey());
     check(message.getHeadersMap());
     message.getAppend().getMessagesList().forEach(each -> check(each.getHeadersMap()));

@@ -3,6 +3,8 @@ package org.raftbroker.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Context;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
@@ -30,6 +32,25 @@ class CallbacksTest {
               .thenApply(id -> publish(publisher).join());
 
       assertThat(nested.get()).isEqualTo(1);
+    }
+  }
+
+  /** Regression test: all callbacks joined the trace of the call that had started their thread. */
+  @Test
+  void callbackRunsInTheContextOfItsCall() throws Exception {
+    Context.Key<String> trace = Context.key("trace");
+    Callbacks callbacks = new Callbacks();
+    for (String name : List.of("first", "second")) {
+      CompletableFuture<Long> response = new CompletableFuture<>();
+      var seen =
+          Context.ROOT
+              .withValue(trace, name)
+              .call(() -> callbacks.handOver(response))
+              .thenApply(id -> trace.get());
+
+      response.complete(1L);
+
+      assertThat(seen.get()).isEqualTo(name);
     }
   }
 

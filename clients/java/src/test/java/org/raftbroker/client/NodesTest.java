@@ -22,7 +22,8 @@ class NodesTest {
         List.of(addresses),
         address ->
             new Connection(
-                Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build(), null),
+                () -> Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build(),
+                false),
         event -> {});
   }
 

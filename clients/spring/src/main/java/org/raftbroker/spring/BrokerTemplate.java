@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.ReadOptions;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
@@ -99,7 +100,15 @@ public final class BrokerTemplate {
   /** Reads to the end like {@link BrokerClient#read(String, StartAt)}, and converts the bodies. */
   public <T> Stream<Stored<T>> read(String subject, StartAt start, Class<T> type)
       throws InterruptedException {
-    return client.read(subject, start).map(message -> convert(message, type));
+    return read(subject, ReadOptions.from(start), type);
+  }
+
+  /**
+   * Reads to the end like {@link BrokerClient#read(String, ReadOptions)}, and converts the bodies.
+   */
+  public <T> Stream<Stored<T>> read(String subject, ReadOptions options, Class<T> type)
+      throws InterruptedException {
+    return client.read(subject, options).map(message -> convert(message, type));
   }
 
   /** Reads the last message like {@link BrokerClient#last}, and converts its body. */

@@ -54,7 +54,7 @@ final class Checker {
   private final World world;
   private final Set<Long> pulledTokens = new HashSet<>();
   private final Map<String, SortedMap<Long, StoredMessage>> messages = new TreeMap<>();
-  private final Set<ByteString> bodies = new HashSet<>();
+  private final Map<ByteString, Long> idByBody = new HashMap<>();
   private final Map<String, Long> purgedIds = new HashMap<>();
   private final Map<String, GroupSettings> groups = new TreeMap<>();
   private final Map<Long, String> groupNames = new HashMap<>();
@@ -157,7 +157,10 @@ final class Checker {
       Violation.unless(
           range.contains(message.subject()), "a message is in the wrong shard", message.subject());
       Violation.unless(
-          bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
+          idByBody.put(body(message), message.id()) == null,
+          "a publish is applied twice",
+          message.subject(),
+          message.id());
       Violation.unless(
           of(message.subject().name()).put(message.id(), message) == null,
           "an ID is assigned twice",
@@ -404,6 +407,11 @@ final class Checker {
 
   void created(String group, GroupSettings settings) {
     groups.put(group, settings);
+  }
+
+  /** Returns the ID of the message with this body, or 0 if it was never stored. */
+  long idOf(ByteString body) {
+    return idByBody.getOrDefault(body, 0L);
   }
 
   void published(NewMessage message, long id) {

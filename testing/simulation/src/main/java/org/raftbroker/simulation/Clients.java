@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 import org.raftbroker.engine.queue.GroupDefinition;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -29,7 +30,7 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Outcome;
 
 /**
- * The simulated clients: a publisher, writers, an operator, workers under a supervisor, and
+ * The simulated clients: publishers, writers, an operator, workers under a supervisor, and
  * subscribers.
  */
 final class Clients {
@@ -42,6 +43,7 @@ final class Clients {
   private final Cluster cluster;
   private final World world;
   private final SimulatedProcess operator;
+  private final SimulatedPublisher publisher;
   private final List<String> groups = new ArrayList<>();
   private final List<SimulatedWorker> workers = new ArrayList<>();
   private final List<SimulatedSubscriber> subscribers = new ArrayList<>();
@@ -58,6 +60,7 @@ final class Clients {
     this.cluster = cluster;
     this.world = cluster.world;
     this.operator = new SimulatedProcess(world, "operator");
+    this.publisher = new SimulatedPublisher(cluster, () -> hasFaults);
     this.delayedShare = world.anyOf(List.of(0.05, 0.05, 0.6));
     this.cleansUp = world.chance(0.4);
     this.subjects = world.anyOf(List.of(1, 3, 3, 12));
@@ -110,6 +113,7 @@ final class Clients {
     subscribers.add(new SimulatedSubscriber(cluster, "subscriber", "a.0"));
     subscribers.add(new SimulatedSubscriber(cluster, "pattern", "b.>"));
     subscribers.forEach(SimulatedSubscriber::connect);
+    publisher.start();
     publishRegularly();
     operator.main.every(ofSeconds(1), ofSeconds(1), () -> groups.forEach(this::removeDeadLetters));
     operator.main.every(ofSeconds(1), ofSeconds(1), this::supervise);
@@ -151,10 +155,17 @@ final class Clients {
   }
 
   List<String> hosts() {
-    return Stream.concat(
-            workers.stream().map(worker -> worker.process.host),
-            subscribers.stream().map(each -> each.process.host))
+    return Stream.of(
+            workers.stream().map(worker -> worker.process),
+            subscribers.stream().map(each -> each.process),
+            Stream.of(publisher.process))
+        .flatMap(processes -> processes)
+        .map(process -> process.host)
         .toList();
+  }
+
+  String publishersNode() {
+    return publisher.node();
   }
 
   private void publishRegularly() {
@@ -215,7 +226,9 @@ final class Clients {
         Map.of(),
         null,
         NewMessage.ANY_HEAD,
-        delay.toMillis());
+        delay.toMillis(),
+        List.of(),
+        Publisher.NONE);
   }
 
   /** Publishes without retrying: after a failure, the messages may or may not exist. */
@@ -386,6 +399,9 @@ final class Clients {
    */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>(cluster.checker.unfinished());
+    if (!publisher.isIdle()) {
+      unfinished.add("the publisher waits");
+    }
     subscribers.forEach(
         each ->
             each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
@@ -404,6 +420,8 @@ final class Clients {
   }
 
   void stop() {
+    publisher.verify();
+    cluster.network.kill(publisher.process);
     cluster.network.kill(operator);
     subscribers.forEach(each -> cluster.network.kill(each.process));
     writers.forEach(each -> cluster.network.kill(each.reader.process));

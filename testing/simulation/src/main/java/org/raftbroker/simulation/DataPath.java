@@ -28,7 +28,8 @@ enum DataPath {
   RESEND,
   SPLIT,
   EVICTION,
-  CONFLICT;
+  CONFLICT,
+  PUBLISH_TIMEOUT;
 
   /** From this many consecutive messages, the store writes and deletes them as a range. */
   static final int RUN_MESSAGES = 16;
@@ -62,7 +63,7 @@ enum DataPath {
       case RESEND -> !changes.groups().resent().isEmpty();
       case SPLIT -> store.split().isPruning();
       case EVICTION -> !changes.tier().evicted().isEmpty();
-      case CONFLICT -> false; // changes nothing, so the writer records it
+      case CONFLICT, PUBLISH_TIMEOUT -> false; // changes nothing, so the client records it
     };
   }
 

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -37,16 +36,16 @@ import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.CommitObserver;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
-import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.read.ShardQueries;
+import org.raftbroker.raft.write.CommitObserver;
+import org.raftbroker.raft.write.GroupCommitConfig;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
@@ -55,8 +54,6 @@ final class Engine
     implements Peers, RemoteDispatchers, PatternDelivery.RemoteReplicas, CommitObserver {
   /** A heap budget so small that 1,000 subjects exceed each group's memory limits. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
-
-  private static final Executor INLINE = Runnable::run;
 
   private static final long LEADERLESS_MILLIS = 5_000;
 
@@ -88,7 +85,7 @@ final class Engine
             this,
             this,
             timer,
-            read -> (cluster.world.isTaskBlocking ? INLINE : diskReads).execute(read),
+            diskReads,
             node::millis,
             LEADERLESS_MILLIS,
             cluster.tier == null ? null : cluster.tier.forShards(timer),

@@ -93,7 +93,8 @@ final class Faults {
   }
 
   private void pause() {
-    Node node = world.anyOf(cluster.nodes);
+    Node node =
+        world.chance(0.5) ? cluster.node(clients.publishersNode()) : world.anyOf(cluster.nodes);
     Duration duration = randomDuration();
     world.trace(node.id, "stands still for", duration);
     node.process().pause(duration);

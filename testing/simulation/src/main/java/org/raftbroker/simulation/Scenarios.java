@@ -154,7 +154,7 @@ record Scenarios(Cluster cluster, Clients clients) {
     for (int i = 0; i < subjects.size(); i++) {
       clients.publishOne(subjects.get(i), i == 5 ? SimulatedWorker.KILLER : "job", ofSeconds(2));
     }
-    finishWithin(KILLER, "a message kills workers for ever");
+    finishWithin(KILLER, "a message kills workers forever");
     Violation.unless(
         cluster.checker.subjectsWithDeadLetters.equals(Set.of("killer")),
         "the wrong messages are dead letters",

@@ -122,9 +122,6 @@ final class SimulatedArchive implements Archive {
   }
 
   private <T extends @Nullable Object> CompletableFuture<T> later(Supplier<T> request) {
-    if (world.isTaskBlocking) {
-      return now(request);
-    }
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
     world.after(world.between(0.5, world.chance(0.02) ? 100 : 3), () -> arrived.complete(true));
     return arrived.thenCompose(done -> now(request));

@@ -15,7 +15,7 @@ import org.raftbroker.time.Scheduler;
  */
 final class SimulatedProcess {
   final String host;
-  final Scheduler main = new Threads(1, false);
+  final Scheduler main = new Threads(1);
 
   private final World world;
   private final BackgroundTasks backgroundTasks = new BackgroundTasks(main::nanoTime);
@@ -55,13 +55,11 @@ final class SimulatedProcess {
   /** Interleaves tasks randomly, both across schedulers and across the threads of one scheduler. */
   private final class Threads implements Scheduler {
     private final int count;
-    private final boolean blocks;
     private final Deque<Task> ready = new ArrayDeque<>();
     private boolean closed;
 
-    Threads(int count, boolean blocks) {
+    Threads(int count) {
       this.count = count;
-      this.blocks = blocks;
     }
 
     @Override
@@ -108,9 +106,7 @@ final class SimulatedProcess {
         Runnable work = task.work;
         task.cancel();
         if (work != null && alive && !closed) {
-          world.isTaskBlocking = blocks;
           work.run();
-          world.isTaskBlocking = false;
         }
       }
     }
@@ -122,7 +118,7 @@ final class SimulatedProcess {
 
     @Override
     public Scheduler fork(String name, int threads) {
-      return new Threads(threads, name.equals("pattern-scan"));
+      return new Threads(threads);
     }
 
     @Override

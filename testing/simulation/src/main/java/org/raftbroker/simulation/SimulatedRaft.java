@@ -25,16 +25,16 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.RaftState;
-import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.ReplicatedLog;
-import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.apply.GroupInvariants;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.consensus.RaftReplica;
+import org.raftbroker.raft.consensus.RaftState;
+import org.raftbroker.raft.consensus.ReplicaStatus;
+import org.raftbroker.raft.consensus.ReplicatedLog;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.NotServedException;
@@ -102,7 +102,7 @@ final class SimulatedRaft {
    * One node's copy of the log. Its term and its store outlive a crash. The replica is inactive
    * until it has a store.
    */
-  final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
+  final class Replica implements ReplicatedLog, RaftReplica {
     @Nullable RocksShardStore store;
 
     private final Node node;

@@ -71,7 +71,10 @@ final class SimulatedReceiver {
               Pull pull =
                   new Pull(engine.observedLeaders(), loop, worker, found, leaseMillis, bytes -> {});
               return pull.start(ofSeconds(1))
-                  .whenCompleteAsync((result, failure) -> pull.close(isDelivered), loop)
+                  .whenCompleteAsync(
+                      (result, failure) ->
+                          pull.close(isDelivered ? Pull.Outcome.DELIVERED : Pull.Outcome.UNSENT),
+                      loop)
                   .thenApply(result -> isDelivered ? result.batches() : List.of());
             },
             loop);

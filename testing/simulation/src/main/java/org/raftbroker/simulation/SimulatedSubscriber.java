@@ -141,7 +141,7 @@ final class SimulatedSubscriber {
       }
       Subject subject = new Subject(wanted.toString());
       return (ends
-              ? engine.delivery.read(subject, from, this)
+              ? engine.delivery.read(subject, from, true, this)
               : engine.delivery.subscribe(subject, from, goal != null, this))
           .thenApply(each -> begin(each::onReady, each::cancel));
     }

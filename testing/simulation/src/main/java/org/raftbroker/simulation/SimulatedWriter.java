@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.Outcome;
@@ -65,7 +66,16 @@ final class SimulatedWriter {
   private void append() {
     long expectedId = Math.max(reader.lastId(subject), conflictId);
     NewMessage append =
-        new NewMessage(subject, event().body(), 0, Map.of(), null, expectedId, 0)
+        new NewMessage(
+                subject,
+                event().body(),
+                0,
+                Map.of(),
+                null,
+                expectedId,
+                0,
+                List.of(),
+                Publisher.NONE)
             .followedBy(Stream.generate(this::event).limit(world.random.nextInt(4)).toList());
     cluster.streams.appending(append);
     var unused =

@@ -25,9 +25,6 @@ public final class World {
 
   public final Random random;
 
-  /** Whether the current task waits for its results, which therefore must not take an event. */
-  boolean isTaskBlocking;
-
   private final long seed;
   private final Consumer<String> trace;
   private final MessageDigest digest;

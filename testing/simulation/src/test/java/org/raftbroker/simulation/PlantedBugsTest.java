@@ -151,23 +151,23 @@ final class PlantedBugsTest {
         "return awaited.isEmpty();",
         "return true;",
         "two workers hold the same",
-        1),
+        3),
     WORKERS_RELY_FOR_TOO_LONG(
         DISPATCH + "LeaderTerm",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
         "two workers hold the same",
-        2),
+        8),
     SETTLED_LEASES_ARE_NOT_STATED(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/PendingSettlements",
         "OUTCOMES.contains(settlement.getAction())",
         "false",
         "a planned election ends a lease",
-        199),
+        13),
     EVERY_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 1),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 2),
     NO_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever", 87),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers forever", 46),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
         "lowWatermark() - 1",
@@ -179,9 +179,9 @@ final class PlantedBugsTest {
         "results = new SettleStatus[count];",
         "results = new SettleStatus[count]; all.complete(java.util.Collections.nCopies(count, SettleStatus.SETTLED));",
         "a settled message returns|a failed attempt is forgotten",
-        3),
+        6),
     A_RETRY_HAS_NO_NAME(
-        "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
+        "broker-raft/src/main/java/org/raftbroker/raft/write/GroupCommit",
         "new Submission(origin, nextSequence++, command)",
         "new Submission(Submission.NO_ORIGIN, 0, command)",
         "a publish is applied twice",
@@ -193,7 +193,7 @@ final class PlantedBugsTest {
         "a message overtakes|work is not finished",
         1),
     THE_WAIT_NEVER_ENDS(
-        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished", 3),
+        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished", 2),
     ONE_ATTEMPT(
         DISPATCH + "Leases",
         "lease.getAttempt() >= cursors.group().settings().getMaxAttempts()",
@@ -212,19 +212,19 @@ final class PlantedBugsTest {
         "TimerReads(cursor.timers().nextDueMillis())",
         "TimerReads(TimerReads.NEVER)",
         "work is not finished",
-        3),
+        14),
     RETENTION_IGNORES_TIMERS(
         "broker-model/src/main/java/org/raftbroker/group/Cursor",
         "Math.min(firstId(), timers.firstId())",
         "firstId()",
         "an unsettled message is removed",
-        3),
+        9),
     NO_STOP(
-        DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues", 1),
+        DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues", 2),
     SUBJECTS_HAVE_NO_LIMIT(
-        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects", 33),
+        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects", 16),
     A_NEW_SHARD_DOES_NOT_WAIT(
-        "broker-raft/src/main/java/org/raftbroker/raft/SplitHandOff",
+        "broker-raft/src/main/java/org/raftbroker/raft/write/SplitHandOff",
         "child.awaitsParent = true;",
         "",
         "a publish overtakes",
@@ -234,25 +234,25 @@ final class PlantedBugsTest {
         "range(range.number()).equals(range)",
         "true",
         "a subscription goes back",
-        1),
+        2),
     LEASES_STAY_AT_THE_PARENT(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
         "batches.moveTo(child.batches, child::owns);",
         "",
         "two workers hold the same",
-        1),
+        16),
     FOREIGN_WORK_COUNTS(
         "broker-raft/src/main/java/org/raftbroker/raft/apply/SplitRules",
         "groups.counts(group).backlog -= state.backlog(cursor);",
         "",
         "not the sums over its subjects",
-        1),
+        2),
     A_LOST_ROW_COUNTS_AS_EXPIRED(
-        "broker-raft/src/main/java/org/raftbroker/raft/ArchiveReads",
+        "broker-raft/src/main/java/org/raftbroker/raft/read/ArchiveReads",
         "lost.isEmpty()",
         "true",
         "a message overtakes|a subscription has a gap",
-        12),
+        40),
     AN_APPEND_LOSES_A_MESSAGE(
         PUBLISH_RULES,
         "next : message.rest()",
@@ -270,19 +270,19 @@ final class PlantedBugsTest {
         ".bounds(subject, upToDate)",
         ".bounds(subject, false)",
         "a read is short",
-        2),
+        6),
     A_PATTERN_READ_HAS_NO_BARRIER(
         "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternReader",
         "shard\n          .local()\n          .readBarrier()",
         "completedFuture(0)",
         "a read is short",
-        6),
+        2),
     A_RELEASED_MESSAGE_IS_FORGOTTEN(
         DISPATCH + "UnorderedQueue",
         "id < newId && cursor.unsettled(id) != null",
         "false",
         "neither new, taken nor returned",
-        2),
+        9),
     A_LEASED_MESSAGE_IS_FREE(
         DISPATCH + "Leases",
         "leases.forEach(lease -> queue.take(lease.getId()));",
@@ -292,7 +292,13 @@ final class PlantedBugsTest {
     SETTLED_SUBJECTS_STAY_PENDING(
         STEP_RULES, "groups.unschedule(group, subject);", "", "pending work without a backlog", 1),
     A_RESUMED_TIMER_STAYS(
-        STEP_RULES, "timers.remove(cursor, timer);", "", "is open and deferred", 3),
+        STEP_RULES, "timers.remove(cursor, timer);", "", "is open and deferred", 9),
+    OLD_EPOCHS_ARE_ADMITTED(
+        PUBLISH_RULES,
+        "return publisher.epoch() >= latest;",
+        "return true;",
+        "stored behind a later one",
+        5),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed", 1);
 
     private final String source;

@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
@@ -54,7 +54,7 @@ final class PublishLatencyTest {
     long startNanos = world.nanos();
     ReplicatedShard shard = node.engine().shards.all().get(cluster.first.shardOf(SUBJECT));
     var message =
-        new NewMessage(SUBJECT, ByteString.copyFromUtf8("m" + published++), 0, Map.of(), null);
+        NewMessages.of(SUBJECT, ByteString.copyFromUtf8("m" + published++), 0, Map.of(), null);
     var unused =
         shard
             .publish(List.of(message))

@@ -25,7 +25,7 @@ final class SimulationTest {
   /** Regression test: the scan waited for the archive, which stopped the simulation for good. */
   @Test
   void patternScanReadsTheArchive() {
-    assertThat(Simulate.failures(Simulate.run(Plane.DATA, 1020, 1020))).isEmpty();
+    assertThat(Simulate.failures(Simulate.run(Plane.DATA, 304, 304))).isEmpty();
   }
 
   @Tag("slow")

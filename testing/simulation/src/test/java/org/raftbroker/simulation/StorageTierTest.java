@@ -24,6 +24,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
@@ -211,7 +212,7 @@ final class StorageTierTest {
   }
 
   private NewMessage message(Subject subject) {
-    return new NewMessage(subject, ByteString.copyFromUtf8("m" + bodies++), 0, Map.of(), null);
+    return NewMessages.of(subject, ByteString.copyFromUtf8("m" + bodies++), 0, Map.of(), null);
   }
 
   private ReplicatedShard leader() {

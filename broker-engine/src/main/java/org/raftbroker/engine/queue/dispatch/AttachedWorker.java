@@ -74,6 +74,7 @@ final class AttachedWorker {
   private int unsentBatches;
   private boolean isExhausted;
   private boolean isDrained;
+  private boolean hasAskedToDrain;
   // Whether the worker was offered work and has not responded yet.
   private boolean isAsked;
   private int stuckHandlers;
@@ -242,6 +243,7 @@ final class AttachedWorker {
     isAsked &= !request.hasLent();
     leaving |= request.getLeave();
     draining |= request.getDrain() || leaving;
+    hasAskedToDrain |= request.getDrain() && !leaving;
   }
 
   /** Occupies one of the worker's slots with a batch. */
@@ -381,5 +383,10 @@ final class AttachedWorker {
       frame = DispatchResponse.newBuilder();
     }
     return frame;
+  }
+
+  /** Returns whether the worker has announced its end, as opposed to just ending its stream. */
+  boolean hasAskedToDrain() {
+    return hasAskedToDrain;
   }
 }

@@ -152,7 +152,7 @@ final class BatchReader {
       return List.of();
     }
     if (!(next instanceof SubjectQueue.Delivery delivery)) {
-      cursors.deferrals.advance((UnorderedQueue) queue, nowMillis);
+      cursors.deferrals.runTimerWork((UnorderedQueue) queue, nowMillis);
       return List.of();
     }
     long id = delivery.id();

@@ -10,6 +10,9 @@ import org.raftbroker.proto.Lease;
 
 /** The leases of one batch that are not settled yet. Owned by {@link Leases}. */
 final class HeldBatch {
+  /** Every worker must accept frames of this size, because smaller batches share them. */
+  private static final int FRAME_BYTES = 256 << 10;
+
   final long token;
   final LeaseKind kind;
 
@@ -30,6 +33,9 @@ final class HeldBatch {
 
   /** When the batch was granted or claimed, or its previous message was settled. */
   long sinceNanos;
+
+  /** The encoded size, or 0 if an earlier leader granted the batch. */
+  int bytes;
 
   /** Whether the batch is waiting for its durable lease to be committed. */
   boolean isUnsent;
@@ -66,7 +72,25 @@ final class HeldBatch {
    */
   boolean countsAsAttempt() {
     return kind == LeaseKind.PULLED
-        || (isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart()));
+        || (isAlone
+            && worker != null
+            && (hasStarted || isLarge() || !worker.worker().getReportsStart()));
+  }
+
+  /**
+   * Returns whether the batch may exceed its worker's maximum message size, so that no handler ever
+   * starts.
+   */
+  boolean isLarge() {
+    return bytes > FRAME_BYTES;
+  }
+
+  /** Returns the failure reason to record for a lease that ended without a settlement. */
+  String failure(String cause) {
+    return isLarge()
+        ? "%s; the message has %s bytes, so check the worker's maximum message size"
+            .formatted(cause, bytes)
+        : cause;
   }
 
   String workerName() {

@@ -159,6 +159,7 @@ final class Leases {
     DispatchedBatch built = content.build();
     HeldBatch batch = add(token, queue, granted);
     renew(batch, worker.visibilityMillis());
+    batch.bytes = built.getSerializedSize();
     batch.expiries = expiries.isEmpty() ? Map.of() : expiries;
     assign(batch, worker);
     worker.expect(built, term.nanos());
@@ -471,7 +472,8 @@ final class Leases {
   }
 
   /** Ends a batch's unsettled leases. */
-  private void abandon(HeldBatch batch, String reason) {
+  private void abandon(HeldBatch batch, String cause) {
+    String reason = batch.failure(cause);
     SubjectQueue queue = batch.queue();
     long lastId = batch.leases.getLast().getId();
     Lease lease = drop(batch);
@@ -546,10 +548,21 @@ final class Leases {
     }
   }
 
+  /**
+   * Takes back the batches of a worker that has left, or has reconnected without them. Unless the
+   * worker was shutting down, a large message becomes a suspect, because it may have broken the
+   * stream, and would break the next one.
+   */
   void releaseAll(AttachedWorker worker) {
     for (long token : List.copyOf(worker.tokens())) {
       HeldBatch batch = requireNonNull(batches.get(token));
       if (batch.worker == worker) { // otherwise, a newer link has taken it over
+        if (batch.isLarge()
+            && !batch.kind.isDurable()
+            && !batch.leases.isEmpty()
+            && !worker.hasAskedToDrain()) {
+          abandon(batch, "its worker ended the stream");
+        }
         release(batch);
         end(batch);
       }

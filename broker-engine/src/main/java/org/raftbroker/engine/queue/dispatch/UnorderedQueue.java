@@ -16,19 +16,26 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
 /**
- * A subject queue with multiple batches in flight. Each unsettled ID is in one of four states:
+ * An unordered group's queue for one subject, which may have many batches in flight. Each unsettled
+ * ID is in one of four states:
  *
  * <ul>
  *   <li><em>New:</em> it is at or above {@link #newId}, and has not been considered for delivery.
- *   <li><em>Taken:</em> it is leased, or its settlement is not committed yet.
- *   <li><em>Returned:</em> it is in {@link #returned}, and waits for its delivery time or its next
- *       attempt.
+ *   <li><em>Taken:</em> this leader has leased it, or its settlement is not committed yet.
+ *   <li><em>Returned:</em> it is in {@link #returned}, and waits for its delivery time, its next
+ *       attempt, or the end of an earlier leader's durable lease.
  *   <li><em>Deferred:</em> it has a timer in the store, and uses no memory; see {@link Deferrals}.
  * </ul>
  *
- * <p>The cursor has {@link Cursor#MAX_OPEN} slots for the taken and returned IDs that later IDs
- * have overtaken. A new ID can be granted only within the cursor's <em>reach</em>, where settling
- * it cannot exceed the slots. If waiting messages fill the slots, they are deferred.
+ * <p>One limit bounds the queue. The cursor has {@link Cursor#MAX_OPEN} slots for unsettled IDs, so
+ * it can only refer to IDs up to its <em>reach</em>: the highest ID whose settlement leaves a slot
+ * for every unsettled ID before it. For example, if IDs up to 100 are settled except for 7, the
+ * reach is 100 + 1024 - 1. Settling or deferring message 7 frees its slot, and so extends the reach
+ * by one.
+ *
+ * <p>The leader extends the reach in memory before the log commits the update. Everything that it
+ * starts, such as a lease, must stay within the <em>committed</em> reach, because the next leader
+ * may know no more than that. A lease that a worker already holds is honoured up to the full reach.
  */
 final class UnorderedQueue extends SubjectQueue {
   /** Heap usage of an entry of {@link #returned}. */
@@ -65,6 +72,8 @@ final class UnorderedQueue extends SubjectQueue {
     this.timerReads = new TimerReads(cursor.timers().nextDueMillis());
   }
 
+  // -- choosing the next work
+
   /** Prefers due redeliveries, then due timers, and then new messages. */
   @Override
   @Nullable Next next(long nowMillis) {
@@ -73,14 +82,14 @@ final class UnorderedQueue extends SubjectQueue {
     if (redelivery != null && redelivery.dueMillis() <= nowMillis) {
       return redelivery;
     }
-    if (timerReads.isDue(nowMillis) && (committedFreeSlots() > 0 || canFreeSlots(nowMillis))) {
+    if (timerReads.isDue(nowMillis) && (freeSlots() > 0 || hasDeferrable(nowMillis))) {
       return new TimerWork(timerReads.dueMillis());
     }
     if (mayGrant(newId)) {
       return new Delivery(newId, IMMEDIATELY);
     }
     boolean hasNewMessage = newId <= head();
-    if (hasNewMessage && canFreeSlots(nowMillis)) {
+    if (hasNewMessage && hasDeferrable(nowMillis)) {
       return new TimerWork(IMMEDIATELY); // defers messages, which brings the new one within reach
     }
     return firstInFuture(redelivery, nowMillis);
@@ -121,24 +130,82 @@ final class UnorderedQueue extends SubjectQueue {
     return !isFree(entry.id()) || entry.dueMillis() < dueMillis(entry.id());
   }
 
-  private boolean canFreeSlots(long nowMillis) {
-    return deferrable(nowMillis).findAny().isPresent();
+  /**
+   * Returns the due time used for scheduling. For a large cursor, all messages that were due when
+   * the cursor was loaded are prioritized, to avoid loading and storing the cursor once per
+   * message.
+   */
+  @Override
+  long dueSince(Next next) {
+    boolean wasDueWhenLoaded = next.dueMillis() != IMMEDIATELY && next.dueMillis() <= loadedMillis;
+    return wasDueWhenLoaded && cursor.openBytes() >= LARGE_CURSOR_BYTES
+        ? IMMEDIATELY
+        : super.dueSince(next);
   }
 
-  /** Returns how many IDs can be resumed without pushing a leased ID out of the cursor's reach. */
+  /**
+   * Returns the highest known message ID. Also considers the cursor, which may refer to a message
+   * that the dispatcher has not been notified of yet.
+   */
+  @Override
+  long head() {
+    return Math.max(super.head(), cursor.passedId());
+  }
+
+  // -- capacity
+
+  private long reach() {
+    return cursor.reach(group);
+  }
+
+  private long committedReach() {
+    return reach() - uncommittedReach;
+  }
+
+  /** Applies to new leases. */
+  @Override
+  boolean mayGrant(long id) {
+    return isFree(id) && id <= committedReach();
+  }
+
+  /** Applies to leases that a worker reclaims. */
+  @Override
+  boolean isFree(long id) {
+    return super.isFree(id) && id <= reach();
+  }
+
+  @Override
+  boolean awaitsReach() {
+    return newId > committedReach() && isFree(newId);
+  }
+
+  /** Returns how many timers may be resumed. Each takes a slot, which shortens the reach. */
   int freeSlots() {
-    long lastId = Math.max(cursor.passedId(), newId - 1);
+    return (int) Math.max(0, committedReach() - highestIdInUse());
+  }
+
+  /** Returns whether there is a slot to resume a message that a worker already holds. */
+  boolean hasSlotForLease() {
+    return reach() > highestIdInUse();
+  }
+
+  /** Returns the ID that must stay within reach, so that no settlement is rejected. */
+  private long highestIdInUse() {
+    long highestId = Math.max(cursor.passedId(), newId - 1);
     for (long id : takenIds()) {
-      lastId = Math.max(lastId, id);
+      highestId = Math.max(highestId, id);
     }
-    return (int) Math.max(0, cursor.reach(group) - lastId);
+    return highestId;
   }
 
-  /** Like {@link #freeSlots}, but excludes the slots that uncommitted updates have freed. */
-  int committedFreeSlots() {
-    return (int) Math.max(0, freeSlots() - uncommittedReach);
+  @Override
+  boolean isAtLimit() {
+    return takenIds().size() >= Cursor.MAX_OPEN;
   }
 
+  // -- timers
+
+  /** Returns whether the shard's feature level has timers. */
   boolean mayDefer() {
     return mayDefer.getAsBoolean();
   }
@@ -152,6 +219,10 @@ final class UnorderedQueue extends SubjectQueue {
             .filter(open -> open.dueMillis() > nowMillis && !isLeased(open));
   }
 
+  private boolean hasDeferrable(long nowMillis) {
+    return deferrable(nowMillis).findAny().isPresent();
+  }
+
   private boolean isLeased(Cursor.Open open) {
     return open.hasDurableLease() || isTaken(open.id());
   }
@@ -160,7 +231,7 @@ final class UnorderedQueue extends SubjectQueue {
    * Adopts the timers of the stored cursor. A new message may have been leased before the state
    * machine deferred it; such a message stays open.
    */
-  void follow(Cursor stored) {
+  void adoptTimers(Cursor stored) {
     List<Long> leased = takenIds().stream().filter(id -> id > cursor.passedId()).toList();
     cursor.follow(stored);
     leased.forEach(id -> cursor.resume(Cursor.Open.untried(id)));
@@ -175,33 +246,7 @@ final class UnorderedQueue extends SubjectQueue {
     addReturned(timer.id());
   }
 
-  @Override
-  boolean isAtLimit() {
-    return takenIds().size() >= Cursor.MAX_OPEN;
-  }
-
-  @Override
-  boolean awaitsReach() {
-    return uncommittedReach > 0 && isFree(newId) && !mayGrant(newId);
-  }
-
-  @Override
-  int heapBytes() {
-    return super.heapBytes() + DELIVERY_BYTES * returned.size();
-  }
-
-  /**
-   * Returns the due time used for scheduling. For a large cursor, all messages that were due when
-   * the cursor was loaded are prioritized, to avoid loading and storing the cursor once per
-   * message.
-   */
-  @Override
-  long dueSince(Next next) {
-    boolean wasDueWhenLoaded = next.dueMillis() != IMMEDIATELY && next.dueMillis() <= loadedMillis;
-    return wasDueWhenLoaded && cursor.openBytes() >= LARGE_CURSOR_BYTES
-        ? IMMEDIATELY
-        : super.dueSince(next);
-  }
+  // -- reacting to changes
 
   @Override
   void learn(SubjectState state, long nowMillis) {
@@ -231,26 +276,6 @@ final class UnorderedQueue extends SubjectQueue {
     removed.forEach(entry -> returned.add(new Delivery(entry.id(), IMMEDIATELY)));
   }
 
-  /**
-   * Returns the highest known message ID. Also considers the cursor, which may refer to a message
-   * that the dispatcher has not been notified of yet.
-   */
-  @Override
-  long head() {
-    return Math.max(super.head(), cursor.passedId());
-  }
-
-  @Override
-  boolean isFree(long id) {
-    return super.isFree(id) && id <= cursor.reach(group);
-  }
-
-  /** Stays within the committed reach, because the next leader would reject a lease beyond it. */
-  @Override
-  boolean mayGrant(long id) {
-    return isFree(id) && id <= cursor.reach(group) - uncommittedReach;
-  }
-
   @Override
   void delay(long id, long dueMillis) {
     returned.removeIf(entry -> entry.id() == id);
@@ -264,6 +289,11 @@ final class UnorderedQueue extends SubjectQueue {
     if (id < newId && cursor.unsettled(id) != null) {
       addReturned(id);
     }
+  }
+
+  @Override
+  int heapBytes() {
+    return super.heapBytes() + DELIVERY_BYTES * returned.size();
   }
 
   @Override

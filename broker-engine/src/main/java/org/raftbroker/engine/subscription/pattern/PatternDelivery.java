@@ -242,7 +242,7 @@ public final class PatternDelivery {
     boolean isLocal =
         request.getMode() == MatchMode.MATCH_MODE_READ
             && shards.get(request.getShard()).status().servesLocally();
-    return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
+    return (isLocal ? localReads : slowReads).composeInline(here.tenantOf(pattern), delivery);
   }
 
   /** Reads this node's replica if it is serving, otherwise a remote replica. */

@@ -20,10 +20,10 @@ import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.LostHistory;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.read.LostHistory;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
@@ -62,11 +62,11 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /** Runs scans on dedicated threads, because scans block on archive reads. */
+  /** Runs scans on dedicated threads, so that their many disk reads delay no journal read. */
   private final Scheduler scans;
 
   // Limits concurrent reads. The wait queue needs no bound, because each subscription has at most
-  // one read in flight per shard.
+  // one read in flight per shard, and one that it has abandoned.
   private final FairLimiter readTurns;
   private final FairLimiter scanTurns;
 
@@ -123,7 +123,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     return readTurns.start(tenantOf(pattern), read);
   }
 
-  /** Returns a limiter whose tasks start on the read threads. */
+  /** Returns a limiter whose waiting tasks start on the read threads. */
   FairLimiter newLimiter(int permits) {
     return new FairLimiter(reads, permits, Integer.MAX_VALUE);
   }
@@ -196,8 +196,9 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
         ? reach(shard, from.getUntilMillis())
             .thenCompose(
                 reached ->
-                    scanTurns.supply(
-                        tenantOf(pattern), new ScanRead(shard, pattern, range, from)::messages))
+                    scanTurns.compose(
+                        tenantOf(pattern),
+                        new ScanRead(shard, pattern, range, from, scans)::messages))
         : follow(shard, pattern, range, fromProto(from), mode, isRead(mode) ? 0 : wanted);
   }
 

@@ -30,7 +30,8 @@ import org.raftbroker.proto.peer.ShardPosition;
 
 /**
  * One client's pattern subscription: a position in each shard, and at most one in-flight read per
- * shard. Messages that the transport does not accept are dropped and read again. Confined to the
+ * shard. While a client keeps up with a backlog, each page is read while the previous page is sent.
+ * Messages that the transport does not accept are dropped and read again. Confined to the
  * outbound's executor, unless stated otherwise.
  *
  * <p>The subscription has caught up when all shards have reached their {@link Target}. Once they
@@ -44,6 +45,12 @@ public final class PatternSubscription {
 
   /** How often the target moves to include replacements. A slow client would never reach it. */
   private static final int MAX_TARGET_MOVES = 32;
+
+  /**
+   * How many pages are sent without reading ahead after the transport has not accepted a page. It
+   * limits the reads that a slow client wastes to a ninth.
+   */
+  private static final int PAGES_BEFORE_READING_AHEAD = 8;
 
   enum For {
     CLIENT,
@@ -75,6 +82,7 @@ public final class PatternSubscription {
   // Null before it is known, and after the subscription has caught up.
   private @Nullable Target target;
   private int targetMoves;
+  private int pagesUntilReadingAhead;
   // See MatchResponse.replaced_by_millis. Keyed by shard, and reset when the target moves.
   private final Map<Integer, Long> replacedByMillis = new HashMap<>();
   private long sentNanos;
@@ -190,18 +198,25 @@ public final class PatternSubscription {
   }
 
   private void read(int shard) {
+    read(
+        shard,
+        hidden.getOrDefault(shard, position.getShards(shard)),
+        Objects.requireNonNullElse(nextModes.remove(shard), MatchMode.MATCH_MODE_POLL));
+  }
+
+  private void read(int shard, ShardPosition from, MatchMode mode) {
     HashRange range = range(shard);
     MatchRequest request =
         MatchRequest.newBuilder()
             .setShard(shard)
             .setShards(position.getShardsCount())
             .setPattern(pattern.toString())
-            .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
+            .setFrom(from)
             .setReceivedMillis(
                 whom != For.CLIENT && !checked.get(shard)
                     ? position.getShards(shard).getReceivedMillis()
                     : 0)
-            .setMode(Objects.requireNonNullElse(nextModes.remove(shard), MatchMode.MATCH_MODE_POLL))
+            .setMode(mode)
             .setWantedLogIndex(
                 target == null || hasCaughtUp(shard)
                     ? 0
@@ -220,12 +235,13 @@ public final class PatternSubscription {
     var unused =
         patterns
             .retry(() -> patterns.limit(pattern, request, delivery))
-            .exceptionallyAsync(
+            .exceptionally(
                 failure -> {
-                  finishRead(request, range, () -> fail(failure));
+                  outbound
+                      .executor()
+                      .execute(() -> finishRead(request, range, () -> fail(failure)));
                   return null;
-                },
-                outbound.executor());
+                });
   }
 
   /** Handles the result of a read, unless it was replaced or its shard was split meanwhile. */
@@ -275,6 +291,13 @@ public final class PatternSubscription {
     if (reply.getReplacedByMillis() > 0) {
       replacedByMillis.merge(shard, reply.getReplacedByMillis(), Math::max);
     }
+    boolean readsAhead =
+        reply.getNextMode() == MatchMode.MATCH_MODE_READ
+            && pagesUntilReadingAhead == 0
+            && isReady();
+    if (readsAhead) {
+      read(shard, reply.getNext(), MatchMode.MATCH_MODE_READ);
+    }
     long nowMillis = patterns.clock.millis();
     int sent = 0;
     long bytes = 0;
@@ -314,7 +337,12 @@ public final class PatternSubscription {
     if (!isCut) {
       advance(shard, reply.getNext());
     }
-    if (PatternReader.isRead(reply.getNextMode())) {
+    pagesUntilReadingAhead =
+        isCut ? PAGES_BEFORE_READING_AHEAD : Math.max(0, pagesUntilReadingAhead - 1);
+    if (isCut || stopsAt(shard, position.getShards(shard))) {
+      reading.remove(shard); // the next page must not be sent yet
+    }
+    if (!reading.containsKey(shard) && PatternReader.isRead(reply.getNextMode())) {
       nextModes.put(shard, reply.getNextMode());
     }
     long nowNanos = patterns.scheduler.nanoTime();

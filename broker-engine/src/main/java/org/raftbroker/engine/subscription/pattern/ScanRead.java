@@ -1,6 +1,11 @@
 package org.raftbroker.engine.subscription.pattern;
 
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
@@ -16,8 +21,8 @@ import org.raftbroker.storage.MessageRange;
 
 /**
  * Reads a pattern's matching messages from a time range that the journal no longer covers. Scans
- * the range subject by subject, after which reading continues from the journal. Blocks, including
- * on archive reads.
+ * the range subject by subject, after which reading continues from the journal. Must be started on
+ * its executor, where it runs one step at a time and blocks only on the disk.
  */
 final class ScanRead {
   private static final int PAGE = 256;
@@ -25,14 +30,21 @@ final class ScanRead {
   private final ReplicatedShard shard;
   private final SubjectPattern pattern;
   private final HashRange range;
+  private final Executor executor;
   private final ShardPosition.Builder position;
   private final MatchResponse.Builder response = MatchResponse.newBuilder();
   private int left = PatternReader.MAX_BYTES;
 
-  ScanRead(ReplicatedShard shard, SubjectPattern pattern, HashRange range, ShardPosition from) {
+  ScanRead(
+      ReplicatedShard shard,
+      SubjectPattern pattern,
+      HashRange range,
+      ShardPosition from,
+      Executor executor) {
     this.shard = shard;
     this.pattern = pattern;
     this.range = range;
+    this.executor = executor;
     this.position = from.toBuilder();
   }
 
@@ -67,53 +79,85 @@ final class ScanRead {
         : new JournalPosition(position.getUntilMillis() - 1, position.getLogIndex(), 0);
   }
 
-  MatchResponse messages() {
+  CompletableFuture<MatchResponse> messages() {
     // Check the position's subject against the pattern, because positions come from clients and may
     // name any subject.
-    if (position.getNextId() > 0 && isWanted(Subject.accepted(position.getSubject()))) {
-      read(Subject.accepted(position.getSubject()), position.getNextId());
-    }
+    boolean isInSubject =
+        position.getNextId() > 0 && isWanted(Subject.accepted(position.getSubject()));
+    CompletableFuture<Void> resumed =
+        isInSubject
+            ? read(Subject.accepted(position.getSubject()), position.getNextId())
+            : completedFuture(null);
+    return resumed.thenCompose(done -> nextSubjects());
+  }
+
+  private CompletableFuture<MatchResponse> nextSubjects() {
     List<KnownSubject> page =
         left <= 0
             ? List.of()
             : shard.reader().subjects(pattern.prefix(), position.getSubject(), PAGE);
-    for (int i = 0; i < page.size() && left > 0; i++) {
-      Subject subject = page.get(i).subject();
-      position.setSubject(subject.name()).setNextId(0);
-      if (isWanted(subject)) {
-        read(subject, shard.local().firstIdNow(subject, position.getTimeMillis()).join());
-      }
+    CompletableFuture<Void> scanned = completedFuture(null);
+    for (KnownSubject known : page) {
+      scanned =
+          scanned.thenCompose(done -> left > 0 ? scan(known.subject()) : completedFuture(null));
     }
-    boolean isOver = left > 0 && page.size() < PAGE;
-    return response.setNext(isOver ? PatternReader.toProto(end()) : position.build()).build();
+    return scanned.thenApply(
+        done -> {
+          boolean isOver = left > 0 && page.size() < PAGE;
+          return response.setNext(isOver ? PatternReader.toProto(end()) : position.build()).build();
+        });
+  }
+
+  private CompletableFuture<Void> scan(Subject subject) {
+    position.setSubject(subject.name()).setNextId(0);
+    return isWanted(subject)
+        ? onExecutor(shard.local().firstIdNow(subject, position.getTimeMillis()))
+            .thenCompose(firstId -> read(subject, firstId))
+        : completedFuture(null);
   }
 
   private boolean isWanted(Subject subject) {
     return pattern.matches(subject) && range.contains(subject);
   }
 
-  private void read(Subject subject, long fromId) {
-    long head = shard.reader().head(subject);
-    long id = fromId;
-    while (id <= head && left > 0) {
-      MessageRange run = shard.local().readNow(subject, id, left).join();
-      for (StoredMessage message : run.messages()) {
-        if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
-          if (message.id() <= shard.reader().firstId(subject)
-              && MessageFrame.previousId(message.frame()) > 0) {
-            response.setReplacedByMillis(shard.reader().lastTimeMillis());
-          }
-          position.setNextId(0);
-          return;
-        }
-        response.addMessages(
-            PatternReader.matched(message, position.setNextId(message.id() + 1).build()));
-        // Also count the two copies of the subject name, which dominate the size of a small
-        // message.
-        left -= message.frame().length + 2 * subject.name().length();
-      }
-      id = run.knownHead() + 1;
+  private CompletableFuture<Void> read(Subject subject, long fromId) {
+    return read(subject, fromId, shard.reader().head(subject));
+  }
+
+  private CompletableFuture<Void> read(Subject subject, long fromId, long head) {
+    if (fromId > head || left <= 0) {
+      position.setNextId(fromId <= head ? fromId : 0);
+      return completedFuture(null);
     }
-    position.setNextId(id <= head ? id : 0);
+    return onExecutor(shard.local().readNow(subject, fromId, left))
+        .thenCompose(
+            run ->
+                add(subject, run)
+                    ? read(subject, run.knownHead() + 1, head)
+                    : completedFuture(null));
+  }
+
+  /** Adds messages to the response. Returns false at the first one after the scan's time range. */
+  private boolean add(Subject subject, MessageRange run) {
+    for (StoredMessage message : run.messages()) {
+      if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
+        if (message.id() <= shard.reader().firstId(subject)
+            && MessageFrame.previousId(message.frame()) > 0) {
+          response.setReplacedByMillis(shard.reader().lastTimeMillis());
+        }
+        position.setNextId(0);
+        return false;
+      }
+      response.addMessages(
+          PatternReader.matched(message, position.setNextId(message.id() + 1).build()));
+      // Also count the two copies of the subject name, which dominate the size of a small message.
+      left -= message.frame().length + 2 * subject.name().length();
+    }
+    return true;
+  }
+
+  /** Keeps the disk reads that follow an archive read off the archive's threads. */
+  private <T> CompletableFuture<T> onExecutor(CompletableFuture<T> read) {
+    return read.isDone() ? read : read.thenApplyAsync(Function.identity(), executor);
   }
 }

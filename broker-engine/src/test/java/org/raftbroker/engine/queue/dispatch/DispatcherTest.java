@@ -46,6 +46,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus.Idle;
@@ -163,7 +164,7 @@ final class DispatcherTest {
     Map<String, String> forged = Map.of(Group.RESENT_FROM, "99", "k", "v");
     leader
         .shard
-        .publish(List.of(new NewMessage(new Subject("a"), ByteString.EMPTY, 0, forged, null)))
+        .publish(List.of(NewMessages.of(new Subject("a"), ByteString.EMPTY, 0, forged, null)))
         .join();
     TestWorker worker = new TestWorker(1);
 
@@ -634,6 +635,39 @@ final class DispatcherTest {
         .containsExactly(true, true, false);
   }
 
+  /** Regression test: a message above the worker's size limit broke each new stream at once. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void largeMessageThatEndsEveryStreamBecomesADeadLetter(boolean reconnects) {
+    create(settings().setMaxAttempts(1));
+    leader
+        .shard
+        .publish(
+            List.of(
+                NewMessages.of(
+                    new Subject("large"),
+                    ByteString.copyFrom(new byte[300 << 10]),
+                    0,
+                    Map.of(),
+                    null)))
+        .join();
+    Worker.Builder self =
+        Worker.newBuilder().setGroup("g").setConcurrency(1).setReportsStart(true).setSession(99);
+
+    for (int stream = 0; stream < 3; stream++) {
+      TestWorker worker =
+          new TestWorker(reconnects ? self.setReconnects(stream) : self.setSession(100 + stream));
+      assertThat(worker.next().getAttempt()).isEqualTo(1);
+      assertThat(stream == 0 || worker.lastFailure.contains("maximum message size")).isTrue();
+      if (!reconnects) {
+        worker.leave();
+      }
+    }
+    new TestWorker(self.setReconnects(3));
+
+    await().atMost(TIMEOUT).until(() -> describe().getGroup().getDeadLetters() == 1);
+  }
+
   @Test
   void preservesOrderWhenSubjectsExceedMemoryBudget() {
     create(settings());
@@ -795,7 +829,7 @@ final class DispatcherTest {
   @Test
   void remindersThatPredateTheGroupDoNotBlockADueJobAndSurviveASeek() {
     var reminder =
-        new NewMessage(
+        NewMessages.of(
             new Subject("a"), ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 600_000);
     leader.shard.publish(Collections.nCopies(3_000, reminder)).join();
     leader.publish(Stream.of("a"));
@@ -910,7 +944,7 @@ final class DispatcherTest {
                 leader
                     .shard
                     .publish(
-                        List.of(new NewMessage(new Subject("s" + i), large, 0, Map.of(), null)))
+                        List.of(NewMessages.of(new Subject("s" + i), large, 0, Map.of(), null)))
                     .join());
 
     await().atMost(TIMEOUT).until(() -> describe().getInFlight() >= 4);
@@ -937,7 +971,7 @@ final class DispatcherTest {
   void resendsLargeDeadLettersInSeparateEntries() {
     create(settings());
     NewMessage large =
-        new NewMessage(new Subject("a"), ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null);
+        NewMessages.of(new Subject("a"), ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null);
     leader.shard.publish(Collections.nCopies(4, large)).join();
     TestWorker worker = new TestWorker(1);
     for (int i = 0; i < 4; i++) {
@@ -1124,7 +1158,7 @@ final class DispatcherTest {
   }
 
   private static NewMessage message(String subject, int expirationSeconds, long delayMillis) {
-    return new NewMessage(
+    return NewMessages.of(
         new Subject(subject),
         ByteString.EMPTY,
         expirationSeconds,

@@ -19,7 +19,7 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogGroupSettings;
@@ -179,6 +179,6 @@ final class InterleavedReadsTest {
 
   private static Command publish() {
     return new Command.AppendBatch(
-        List.of(new NewMessage(JOBS, ByteString.EMPTY, 0, Map.of(), null)));
+        List.of(NewMessages.of(JOBS, ByteString.EMPTY, 0, Map.of(), null)));
   }
 }

@@ -15,10 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.write.GroupCommitConfig;
 
 /** During a leadership transfer, the log rejects new entries while earlier entries still commit. */
 final class LeaderTermTest {
@@ -56,7 +56,7 @@ final class LeaderTermTest {
   private void proposeFullEntry(String name) {
     ByteString body = ByteString.copyFrom(new byte[GroupCommitConfig.DEFAULT.maxBatchBytes()]);
     var command =
-        new AppendBatch(List.of(new NewMessage(new Subject(name), body, 0, Map.of(), null)));
+        new AppendBatch(List.of(NewMessages.of(new Subject(name), body, 0, Map.of(), null)));
     runAsync(() -> term.propose(command, outcome -> events.add(name)), term.thread).join();
   }
 

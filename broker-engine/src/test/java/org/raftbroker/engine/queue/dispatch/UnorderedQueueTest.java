@@ -97,7 +97,7 @@ final class UnorderedQueueTest {
     defer(2, LATER);
     defer(3, LATER);
 
-    queue.follow(stored);
+    queue.adoptTimers(stored);
 
     assertThat(queue.cursor.open(1)).map(Cursor.Open::id).containsExactly(2L);
     assertThat(queue.next(NOW)).isEqualTo(new TimerWork(LATER));

@@ -22,7 +22,7 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.peer.MatchRequest;
@@ -175,7 +175,7 @@ final class PatternReaderTest {
         .shard
         .publish(
             List.of(
-                new NewMessage(subject, ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null)))
+                NewMessages.of(subject, ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null)))
         .join();
     JournalPage page =
         leader

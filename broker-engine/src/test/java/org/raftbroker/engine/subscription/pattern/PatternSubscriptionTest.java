@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -28,14 +27,12 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.MessageResponse;
-import org.raftbroker.proto.peer.MatchRequest;
-import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.time.ClockedScheduler;
@@ -154,7 +151,7 @@ final class PatternSubscriptionTest {
       boolean scans, @TempDir Path directory) throws IOException {
     try (TestShard leader = new TestShard(directory)) {
       leader.publish(Stream.of("a", "a", "a"));
-      var expiring = new NewMessage(new Subject("a"), ByteString.EMPTY, 1, Map.of(), null);
+      var expiring = NewMessages.of(new Subject("a"), ByteString.EMPTY, 1, Map.of(), null);
       leader.shard.publish(List.of(expiring)).join();
       leader.moveClock(Duration.ofSeconds(2));
       leader.publish(Stream.of("a", "orders.new"));
@@ -178,7 +175,7 @@ final class PatternSubscriptionTest {
               leader.shards, matches, new NoPeers(), leader, leader.timer, (messages, bytes) -> {});
       // Each message fills a response, so the append takes several reads.
       var large = new Content(ByteString.copyFrom(new byte[PatternReader.MAX_BYTES]), Map.of());
-      var first = new NewMessage(new Subject("a"), large.body(), 0, Map.of(), null);
+      var first = NewMessages.of(new Subject("a"), large.body(), 0, Map.of(), null);
       leader.shard.publish(List.of(first.followedBy(Collections.nCopies(3, large)))).join();
 
       List<MessageResponse> all = read(patterns, leader, new Start.Earliest());
@@ -229,18 +226,6 @@ final class PatternSubscriptionTest {
       subscription.cancel();
     }
     return client.decoded().stream().filter(isWanted).toList();
-  }
-
-  private record NoPeers() implements PatternDelivery.RemoteReplicas {
-    @Override
-    public List<String> members(int shard) {
-      return List.of();
-    }
-
-    @Override
-    public CompletableFuture<MatchResponse> read(String memberId, MatchRequest request) {
-      throw new AssertionError("there is no other node");
-    }
   }
 
   private record Client(Executor executor, List<String> frames, AtomicLong idWithoutRoom)

@@ -27,12 +27,13 @@ import org.raftbroker.proto.admin.Member.State;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.SubscriptionDescription;
+import org.raftbroker.proto.admin.TrafficDescription;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.TransferLeadershipResponse;
-import org.raftbroker.raft.CatchUpStatus;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.consensus.CatchUpStatus;
+import org.raftbroker.raft.consensus.ReplicaStatus;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.grpc.call.RequestObserver;
@@ -57,6 +58,7 @@ public record AdminService(
     Delivery delivery,
     Supplier<NodeHealth> health,
     Supplier<Activity> activity,
+    Supplier<TrafficDescription> traffic,
     LongSupplier spareDiskBytes) {
   static final int MAX_SUBSCRIPTIONS = 1000;
 
@@ -75,6 +77,13 @@ public record AdminService(
             .audited(
                 AdminGrpc.getTransferLeadershipMethod(),
                 requiring(Action.ADMINISTER, this::transferLeadership))
+            .unary(
+                AdminGrpc.getDescribeTrafficMethod(),
+                requiring(
+                    Action.MONITOR,
+                    request ->
+                        CompletableFuture.completedFuture(
+                            traffic.get().toBuilder().setNodeId(membership.self().id()).build())))
             .unary(
                 AdminGrpc.getListSubscriptionsMethod(),
                 requiring(Action.MONITOR, this::subscriptions));

@@ -18,7 +18,7 @@ import org.raftbroker.proto.admin.ReadLogRequest;
 import org.raftbroker.proto.admin.ReadLogResponse;
 import org.raftbroker.proto.admin.RecordBackupRequest;
 import org.raftbroker.proto.admin.RecordBackupResponse;
-import org.raftbroker.raft.BackupSource;
+import org.raftbroker.raft.backup.BackupSource;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 

@@ -19,8 +19,8 @@ import org.raftbroker.proto.admin.ShardStorage;
 import org.raftbroker.proto.admin.SkipLostMessagesRequest;
 import org.raftbroker.proto.admin.SkipLostMessagesResponse;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveStatus;
+import org.raftbroker.raft.read.CachedArchive;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 import org.raftbroker.storage.Archive;
@@ -138,7 +138,7 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
    */
   private CompletableFuture<Long> skip(Subject subject, long fromId, long toId, long total) {
     long endId = fromId + Math.min(toId - fromId, Archive.EXHAUSTIVE_IDS - 1);
-    return SharedArchive.rejecting(require().archive().readIntact(subject, fromId, endId, 1))
+    return CachedArchive.rejecting(require().archive().readIntact(subject, fromId, endId, 1))
         .thenCompose(
             found -> {
               boolean isAllLost = found.messages().isEmpty();

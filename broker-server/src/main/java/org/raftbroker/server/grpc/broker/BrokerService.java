@@ -24,10 +24,10 @@ import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.Action;
-import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.ShardReads;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.read.ShardReads;
+import org.raftbroker.raft.write.PublishFence;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Encoded;
 import org.raftbroker.server.grpc.call.LimitsConfig;
@@ -53,7 +53,7 @@ public final class BrokerService {
   private final PeerBroadcast broadcast;
   private final LimitsConfig limits;
   private final FairLimiter pending;
-  private final PublishFrame.Context frames;
+  private final PublishContext publishes;
   private final Quotas quotas;
   private final PendingBroadcasts pendingBroadcasts = new PendingBroadcasts();
   private final EventLoops loops;
@@ -62,7 +62,6 @@ public final class BrokerService {
   private final WireFormat wire;
   private final PublishStreams publishStreams;
 
-  private final LeaderHint leader;
   private final ConsumeCalls workers;
 
   /** Creates the service. {@code pending} limits the bytes of unacknowledged publishes. */
@@ -83,15 +82,22 @@ public final class BrokerService {
     this.broadcast = broadcast;
     this.limits = limits;
     this.pending = pending;
-    this.frames = new PublishFrame.Context(shards, quotas, limits, tracer);
+    this.publishes =
+        new PublishContext(
+            shards,
+            quotas,
+            limits,
+            pending,
+            new LeaderHint(shards, membership)::address,
+            observer,
+            tracer);
     this.quotas = quotas;
     this.loops = loops;
     this.observer = observer;
     this.tracer = tracer;
     this.wire = new WireFormat(limits);
-    this.leader = new LeaderHint(shards, membership);
-    this.publishStreams =
-        new PublishStreams(this::frame, pending, quotas, leader, limits, loops, observer);
+
+    this.publishStreams = new PublishStreams(publishes, loops);
 
     this.workers = new ConsumeCalls(groups, quotas, loops, observer, tracer);
   }
@@ -181,9 +187,9 @@ public final class BrokerService {
     WireFormat.checkBody(message, shard.reads().maxBodyBytes(message.subject()));
     shard.requireSupport(message);
     quotas.store(message.subject(), request);
-    List<NewMessage> messages = List.of(message);
-    return tracer
-        .trace(shard.number(), messages, arrivedNanos, shard.publish(messages))
+    List<NewMessage> messages = List.of(shard.withSupportedEpoch(message));
+    return publishes
+        .observe(caller, shard, messages, arrivedNanos, shard.publish(messages))
         .thenApply(response -> published(message, response));
   }
 
@@ -191,33 +197,25 @@ public final class BrokerService {
     if (outcome.isDenied(0)) {
       throw WireFormat.rejection(message, outcome, 0);
     }
-    return PublishResponse.newBuilder().setId(outcome.id(0)).setLeader(leader.address()).build();
+    return PublishResponse.newBuilder()
+        .setId(outcome.id(0))
+        .setLeader(publishes.leaderHint().get())
+        .build();
   }
 
   private NewMessage checked(Caller caller, PublishRequest request) {
-    NewMessage message = wire.toNewMessage(request);
-    caller.require(Action.PUBLISH, message.subject());
-    return message;
-  }
-
-  private PublishFrame frame(
-      Caller caller, List<PublishRequest> requests, PublishFence fence, long firstSequence) {
-    return counted(
-        new PublishFrame(frames, requests, each -> checked(caller, each), fence, firstSequence));
-  }
-
-  private PublishFrame counted(PublishFrame frame) {
-    if (frame.hasManyErrors()) {
-      loops.scheduler().markWasted();
-    }
-    return frame;
+    return publishes.checked(caller, request, request.getPublisher());
   }
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
     // Only a batch has chains. The messages of a stream may come from independent writers.
     var chains = new ConditionChains(shards, each -> checked(caller, each));
     PublishFrame frame =
-        counted(new PublishFrame(frames, request.getMessagesList(), chains, new PublishFence(), 0));
+        new PublishFrame(
+            publishes, caller, request.getMessagesList(), chains, new PublishFence(), 0);
+    if (frame.hasManyErrors()) {
+      loops.scheduler().markWasted();
+    }
     CompletableFuture<PublishFrame> responded = new CompletableFuture<>();
     frame.publish(part -> {}, () -> responded.complete(frame));
     // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.

@@ -5,17 +5,19 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Function;
+import org.raftbroker.message.ContentHash;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.grpc.call.WireFormat;
 
 /**
  * Converts the messages of one batch in order, and links each message that expects its
- * predecessor's ID to the predecessor's idempotency key. If a rival comes between them, the rest of
- * the chain fails, even if the batch spans several log entries. Not thread-safe.
+ * predecessor's ID to the predecessor's idempotency key and content. If a rival comes between them,
+ * the rest of the chain fails, even if the batch spans several log entries. Not thread-safe.
  */
 final class ConditionChains implements Function<PublishRequest, NewMessage> {
   private final Shards shards;
@@ -23,7 +25,7 @@ final class ConditionChains implements Function<PublishRequest, NewMessage> {
   private final Map<String, Link> lastBySubject = new HashMap<>();
 
   /** A conditional message, and the ID that it receives if its condition holds. */
-  private record Link(String key, long id) {}
+  private record Link(String key, long contentHash, long id) {}
 
   ConditionChains(Shards shards, Function<PublishRequest, NewMessage> convert) {
     this.shards = shards;
@@ -35,25 +37,24 @@ final class ConditionChains implements Function<PublishRequest, NewMessage> {
     if (!request.hasExpectedLastId()) {
       return convert.apply(request);
     }
-    String key =
-        request.getIdempotencyKey().isEmpty()
-            ? UUID.randomUUID().toString()
-            : request.getIdempotencyKey();
-    // Record the link first, so that an invalid message breaks its chain too.
-    Link previous =
-        lastBySubject.put(
-            WireFormat.subjectOf(request),
-            new Link(key, request.getExpectedLastId() + WireFormat.messageCount(request)));
+    String unusedKey = UUID.randomUUID().toString();
+    String key = request.getIdempotencyKey().isEmpty() ? unusedKey : request.getIdempotencyKey();
+    String subject = WireFormat.subjectOf(request);
+    long id = request.getExpectedLastId() + WireFormat.messageCount(request);
+    // Record a link first, so that an invalid message breaks its chain too.
+    Link previous = lastBySubject.put(subject, new Link(unusedKey, 0, id));
     NewMessage message = convert.apply(request.toBuilder().setIdempotencyKey(key).build());
-    if (previous == null || previous.id != request.getExpectedLastId() || isLevelTooLow(message)) {
+    lastBySubject.put(subject, new Link(key, ContentHash.of(message), id));
+
+    // Until an upgrade is finalized, the previous release's rule applies.
+    Shard shard = shards.of(message.subject());
+    if (previous == null
+        || previous.id != request.getExpectedLastId()
+        || shard.awaitsUpgradeTo(FeatureLevel.STREAMS)) {
       return message;
     }
     int windowSeconds = Objects.requireNonNull(message.idempotency()).windowSeconds();
-    return message.withIdempotency(new Idempotency(key, windowSeconds, previous.key));
-  }
-
-  /** Until an upgrade is finalized, each message is judged separately, as in release 1.3. */
-  private boolean isLevelTooLow(NewMessage message) {
-    return shards.of(message.subject()).awaitsUpgradeTo(FeatureLevel.STREAMS);
+    Long hash = shard.awaitsUpgradeTo(FeatureLevel.INCREMENTAL) ? null : previous.contentHash;
+    return message.withIdempotency(new Idempotency(key, windowSeconds, previous.key, hash));
   }
 }

@@ -48,7 +48,7 @@ final class ConsumeCalls {
 
   ServerCall.Listener<Request<ConsumeRequest>> consume(
       ServerCall<Request<ConsumeRequest>, Encoded> call, Metadata headers) {
-    return start(WorkerStream.consume(context, call));
+    return start(WorkerStream.consume(context, call, headers));
   }
 
   ServerCall.Listener<Request<Worker>> receive(

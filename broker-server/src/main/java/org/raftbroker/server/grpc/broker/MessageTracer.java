@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.Outcome;
@@ -20,7 +19,12 @@ public interface MessageTracer {
    * @param arrivedNanos the arrival time, from {@link System#nanoTime}
    * @param submittedNanos the time at which the validated messages were submitted to the shard
    */
-  record Publish(int shard, List<NewMessage> messages, long arrivedNanos, long submittedNanos) {}
+  record Publish(
+      int shard,
+      String clientAddress,
+      List<NewMessage> messages,
+      long arrivedNanos,
+      long submittedNanos) {}
 
   /** Returns whether the tracer wants to receive {@link #onResponse} for this message. */
   default boolean follows(NewMessage message) {
@@ -36,10 +40,15 @@ public interface MessageTracer {
 
   /** Reports a publish's outcome if any of its messages is followed, and then completes with it. */
   default CompletableFuture<Outcome> trace(
-      int shard, List<NewMessage> messages, long arrivedNanos, CompletableFuture<Outcome> outcome) {
+      int shard,
+      String clientAddress,
+      List<NewMessage> messages,
+      long arrivedNanos,
+      CompletableFuture<Outcome> outcome) {
     for (NewMessage message : messages) {
       if (follows(message)) {
-        Publish publish = new Publish(shard, messages, arrivedNanos, System.nanoTime());
+        Publish publish =
+            new Publish(shard, clientAddress, messages, arrivedNanos, System.nanoTime());
         return outcome.whenComplete((result, failure) -> onResponse(publish, result, failure));
       }
     }
@@ -47,7 +56,7 @@ public interface MessageTracer {
   }
 
   /** Called when a message is handed to the transport of a subscription. */
-  default void onDelivered(StoredMessage message, Outbound to) {}
+  default void onDelivered(StoredMessage message, String clientAddress) {}
 
   /** One delivery of an encoded message to a worker. */
   record Attempt(String group, String worker, String subject, int number, ByteString frame) {}

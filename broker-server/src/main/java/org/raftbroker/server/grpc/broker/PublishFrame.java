@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.quota.Payer;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
@@ -16,9 +16,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
-import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.write.PublishFence;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.WireFormat;
@@ -28,10 +27,9 @@ import org.raftbroker.server.grpc.call.WireFormat;
  * puts their results back into request order. Confined to the call's event loop.
  */
 final class PublishFrame implements PublishResults {
-  /** The parts of the node that all frames use. */
-  record Context(Shards shards, Quotas quotas, LimitsConfig limits, MessageTracer tracer) {}
 
-  private final Context node;
+  private final PublishContext node;
+  private final Payer caller;
   private final PublishFence fence;
   private final long firstSequence;
   private final long arrivedNanos = System.nanoTime();
@@ -51,20 +49,22 @@ final class PublishFrame implements PublishResults {
    * @throws BrokerException {@link Reason#BATCH_INVALID} if the whole frame is rejected
    */
   PublishFrame(
-      Context node,
+      PublishContext node,
+      Payer caller,
       List<PublishRequest> requests,
       Function<PublishRequest, NewMessage> check,
       PublishFence fence,
       long firstSequence) {
     this.node = node;
+    this.caller = caller;
     this.fence = fence;
     this.firstSequence = firstSequence;
     this.rejected = new PublishPart(firstSequence, arrivedNanos);
     this.messages = requests.size();
     // Use the same shard layout for the whole frame, so that a subject's messages are all submitted
     // together.
-    Layout layout = node.shards.layout();
-    List<? extends Shard> all = node.shards.all();
+    Layout layout = node.shards().layout();
+    List<? extends Shard> all = node.shards().all();
     List<Valid> valid = new ArrayList<>(messages);
     for (int i = 0; i < messages; i++) {
       try {
@@ -105,13 +105,13 @@ final class PublishFrame implements PublishResults {
     for (Valid each : valid) {
       bytes += each.message.bodyBytes();
     }
-    if (messages > 1 && bytes > node.limits.maxBodyBytes()) {
+    if (messages > 1 && bytes > node.limits().maxBodyBytes()) {
       throw new BrokerException(
           Reason.BATCH_INVALID,
           String.format(
               "the message bodies in the frame total %d bytes; the limit is %d"
                   + " (limits.maxBodyBytes); send smaller frames",
-              bytes, node.limits.maxBodyBytes()));
+              bytes, node.limits().maxBodyBytes()));
     }
   }
 
@@ -125,10 +125,10 @@ final class PublishFrame implements PublishResults {
     }
     try {
       valid.shard.requireSupport(valid.message);
-      node.quotas.store(subject, request);
+      node.quotas().store(subject, request);
       byShard
           .computeIfAbsent(valid.shard, shard -> new PublishPart(firstSequence, arrivedNanos))
-          .add(valid.position, valid.message);
+          .add(valid.position, valid.shard.withSupportedEpoch(valid.message));
     } catch (BrokerException refused) {
       if (refused.reason() != Reason.LEVEL_TOO_LOW) {
         retryable.put(subject, refused);
@@ -159,7 +159,7 @@ final class PublishFrame implements PublishResults {
             onComplete.run();
           }
         };
-    byShard.forEach((shard, part) -> part.publish(shard, fence, node.tracer, completed));
+    byShard.forEach((shard, part) -> part.publish(node, caller, shard, fence, completed));
     retryable.forEach(fence::fence);
     retryable.clear();
     if (rejected.messages() > 0) {

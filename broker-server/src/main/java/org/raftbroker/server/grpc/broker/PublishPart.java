@@ -7,12 +7,13 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.quota.Payer;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.PublishResult;
-import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.write.PublishFence;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.WireFormat;
@@ -79,11 +80,14 @@ final class PublishPart implements PublishResults {
 
   /** Submits the messages. The callback runs on any thread, possibly before this method returns. */
   void publish(
-      Shard shard, PublishFence fence, MessageTracer tracer, Consumer<PublishPart> onComplete) {
+      PublishContext node,
+      Payer caller,
+      Shard shard,
+      PublishFence fence,
+      Consumer<PublishPart> onComplete) {
     isComplete = false;
     var unused =
-        tracer
-            .trace(shard.number(), messages, arrivedNanos, shard.publish(messages, fence))
+        node.observe(caller, shard, messages, arrivedNanos, shard.publish(messages, fence))
             .whenComplete(
                 (result, cause) -> {
                   complete(result, cause, fence);

@@ -5,6 +5,7 @@ import io.grpc.ServerCall;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.Pull;
+import org.raftbroker.engine.queue.Pull.Outcome;
 import org.raftbroker.group.Group;
 import org.raftbroker.proto.PullRequest;
 import org.raftbroker.proto.PullResponse;
@@ -15,8 +16,8 @@ import org.raftbroker.server.grpc.call.Request;
 import org.raftbroker.time.SystemScheduler;
 
 /**
- * A {@code Pull} call: one request, and one response with leased messages. The messages are
- * released unless gRPC reports that the response was sent completely.
+ * A {@code Pull} call: one request, and one response with leased messages. The messages return to
+ * the group unless gRPC reports that the response was sent completely.
  */
 final class PullCall extends WorkerCall<PullRequest> {
   private enum State {
@@ -59,7 +60,7 @@ final class PullCall extends WorkerCall<PullRequest> {
     onClose(
         () -> {
           if (state != State.RESPONDED) {
-            closePull(false);
+            closePull(Outcome.UNSENT);
           }
         });
     await(
@@ -92,19 +93,19 @@ final class PullCall extends WorkerCall<PullRequest> {
   @Override
   public void onCancel() {
     super.onCancel();
-    closePull(false);
+    closePull(Outcome.ABORTED);
   }
 
   @Override
   public void onComplete() {
     super.onComplete();
-    closePull(state == State.RESPONDED);
+    closePull(Outcome.DELIVERED);
   }
 
-  /** Only the first call has an effect. */
-  private void closePull(boolean isDelivered) {
+  /** Only the first call has an effect, so a call that ends without a response is always unsent. */
+  private void closePull(Outcome outcome) {
     if (pull != null) {
-      pull.close(isDelivered);
+      pull.close(outcome);
     }
   }
 }

@@ -131,7 +131,7 @@ final class StreamOutbound implements Outbound {
   @Override
   public void send(StoredMessage message) {
     send(message.frame());
-    handler.tracer().onDelivered(message, this);
+    handler.tracer().onDelivered(message, caller.address());
   }
 
   @Override

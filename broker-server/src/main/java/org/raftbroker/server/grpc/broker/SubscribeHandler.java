@@ -113,7 +113,7 @@ record SubscribeHandler(
       admit(SubjectPattern.only(subject));
       Start start = WireFormat.start(message);
       return (message.getEndAtHead()
-              ? delivery.read(subject, start, outbound)
+              ? delivery.read(subject, start, message.getSkipRemoved(), outbound)
               : delivery.subscribe(subject, start, message.getProgress(), outbound))
           .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
     }

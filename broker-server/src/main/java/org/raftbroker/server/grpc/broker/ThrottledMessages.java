@@ -4,26 +4,28 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.policy.Policy;
-import org.raftbroker.engine.quota.Pacer;
+import org.raftbroker.engine.quota.Payer;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishStreamRequest;
-import org.raftbroker.raft.PublishFence;
-import org.raftbroker.server.access.Caller;
+import org.raftbroker.raft.write.PublishFence;
 import org.raftbroker.server.grpc.call.RateCost;
+import org.raftbroker.server.grpc.call.RateWait;
 import org.raftbroker.server.grpc.call.WireFormat;
-import org.raftbroker.server.transport.InboundFlow;
+import org.raftbroker.server.transport.ThrottleMemory;
 
 /**
  * The messages of a publish stream that wait for rate limits. Frames are divided into slices, so
@@ -54,13 +56,14 @@ final class ThrottledMessages {
   private static final Duration BULK_WAIT = Duration.ofDays(1);
 
   private final Quotas quotas;
-  private final Caller caller;
-  private final InboundFlow inbound;
+  private final Payer caller;
+  private final ThrottleMemory inbound;
+  private final LongSupplier nanoClock;
   private final PublishFence fence;
   private final int maxSliceBytes;
   private final boolean isUnordered;
   private final Runnable onReady;
-  private final Map<String, Queue<Slice>> queueByTenant = new HashMap<>();
+  private final Map<String, Queue<Slice>> queueByTenant = new LinkedHashMap<>();
 
   // Assigns the queues. It is fixed while messages wait, because a subject that changed queues
   // would be reordered.
@@ -70,10 +73,15 @@ final class ThrottledMessages {
   /**
    * Consecutive messages of a stream, and their estimated decoded size.
    *
+   * @param rejection the permanent error of a message that can never pass, or null
    * @param onResults must run, on any thread, once all messages have results
    */
   record Released(
-      List<PublishRequest> messages, long firstSequence, long heapBytes, Runnable onResults) {}
+      List<PublishRequest> messages,
+      long firstSequence,
+      long heapBytes,
+      @Nullable BrokerException rejection,
+      Runnable onResults) {}
 
   /** How long messages may wait in total, and how long behind the stream's earlier messages. */
   private record MaxWait(Duration total, Duration queueing) {
@@ -87,8 +95,9 @@ final class ThrottledMessages {
    */
   ThrottledMessages(
       Quotas quotas,
-      Caller caller,
-      InboundFlow inbound,
+      Payer caller,
+      ThrottleMemory inbound,
+      LongSupplier nanoClock,
       PublishFence fence,
       int maxSliceBytes,
       boolean isUnordered,
@@ -96,6 +105,7 @@ final class ThrottledMessages {
     this.quotas = quotas;
     this.caller = caller;
     this.inbound = inbound;
+    this.nanoClock = nanoClock;
     this.fence = fence;
     this.maxSliceBytes = maxSliceBytes;
     this.isUnordered = isUnordered;
@@ -114,6 +124,7 @@ final class ThrottledMessages {
   int add(PublishStreamRequest request, long firstSequence, long heapBytes) {
     List<PublishRequest> frame = request.getMessagesList();
     MaxWait maxWait = maxWait(request);
+    boolean hasRoom = inbound.hasRoomToWait(request.getSerializedSize());
     if (isEmpty()) {
       policy = quotas.policy();
     }
@@ -134,7 +145,7 @@ final class ThrottledMessages {
       if (cost.tryPay()) {
         slice.markPaid();
       } else {
-        slice.ticket = cost.enqueue(this, slice::markPaid);
+        slice.beginWait(hasRoom);
         delayed += cost.messages();
       }
       from += cost.requests();
@@ -143,9 +154,7 @@ final class ThrottledMessages {
   }
 
   private MaxWait maxWait(PublishStreamRequest request) {
-    if (!inbound.hasRoomToWait(request.getSerializedSize())) {
-      return new MaxWait(Duration.ZERO);
-    }
+
     if (request.getMaxWaitMillis() == 0) {
       return isUnordered
           ? new MaxWait(DEFAULT_UNORDERED_WAIT, DEFAULT_UNORDERED_QUEUEING)
@@ -160,6 +169,7 @@ final class ThrottledMessages {
     for (PublishRequest next : messages.subList(1, messages.size())) {
       boolean isFull =
           cost.seconds() >= SLICE_SECONDS
+              || RateCost.of(quotas, caller, List.of(next)).seconds() >= SLICE_SECONDS
               || cost.bytes() + next.getSerializedSize() > maxSliceBytes;
       if (isFull || !tenantOf(next).equals(tenant)) {
         break;
@@ -185,7 +195,7 @@ final class ThrottledMessages {
       if (slice.isOverdue(!entry.getKey().isEmpty() && isFull())) {
         slice.fence();
       }
-      if (slice.state.get() == State.PAID || slice.isFenced()) {
+      if (slice.state.get() == State.PAID || slice.rejection != null || slice.isFenced()) {
         queue.remove();
         queueByTenant.values().removeIf(Queue::isEmpty);
         slice.release();
@@ -228,12 +238,11 @@ final class ThrottledMessages {
     private final long firstSequence;
     private final long decodedBytes;
     private final List<Subject> subjects;
-    private final RateCost cost;
     private final MaxWait maxWait;
-    private final long arrivedNanos = System.nanoTime();
-    private final Runnable releaseMemory;
+    private final long arrivedNanos = nanoClock.getAsLong();
+    private final RateWait wait;
     private final AtomicReference<State> state = new AtomicReference<>(State.WAITING);
-    private Pacer.@Nullable Ticket ticket;
+    private @Nullable BrokerException rejection;
 
     Slice(
         List<PublishRequest> messages,
@@ -246,10 +255,21 @@ final class ThrottledMessages {
       this.decodedBytes = Math.max(decodedBytes, batch.length);
       this.subjects =
           messages.stream().map(WireFormat::subjectOf).distinct().map(Subject::accepted).toList();
-      this.cost = cost;
       this.maxWait = maxWait;
-      this.releaseMemory = inbound.holdThrottled(size());
+      this.wait = new RateWait(cost, ThrottledMessages.this, inbound, size());
       bytes += size();
+    }
+
+    void beginWait(boolean hasRoom) {
+      try {
+        wait.begin(maxWait.total, hasRoom, this::markPaid);
+      } catch (BrokerException hopeless) {
+        if (hopeless.reason() != Reason.RATE_LIMITED) {
+          rejection = hopeless;
+        } else {
+          state.set(State.EXPIRED);
+        }
+      }
     }
 
     long size() {
@@ -260,7 +280,9 @@ final class ThrottledMessages {
 
     /** Returns what to run once the previous slice has its results. */
     Runnable moveToFront() {
-      return hasWaited(maxWait.queueing) && state.compareAndSet(State.WAITING, State.EXPIRING)
+      return rejection == null
+              && hasWaited(maxWait.queueing)
+              && state.compareAndSet(State.WAITING, State.EXPIRING)
           ? () -> advance(State.EXPIRING, State.EXPIRED)
           : () -> {};
     }
@@ -269,18 +291,19 @@ final class ThrottledMessages {
       boolean mustYield = blocksOtherSubjects && maxWait.total.compareTo(BULK_WAIT) < 0;
       return switch (Objects.requireNonNull(state.get())) {
         case WAITING, EXPIRING ->
-            hasWaited(maxWait.total) || (mustYield && hasWaited(MAX_BLOCKING));
+            rejection == null
+                && (hasWaited(maxWait.total) || (mustYield && hasWaited(MAX_BLOCKING)));
         case PAID -> false;
         case EXPIRED -> true;
       };
     }
 
-    private boolean hasWaited(Duration wait) {
-      return wait.minusNanos(System.nanoTime() - arrivedNanos).isNegative();
+    private boolean hasWaited(Duration duration) {
+      return duration.minusNanos(nanoClock.getAsLong() - arrivedNanos).isNegative();
     }
 
     void fence() {
-      BrokerException cause = cost.rejection(ThrottledMessages.this);
+      BrokerException cause = wait.rejection();
       subjects.forEach(subject -> fence.fence(subject, cause));
     }
 
@@ -300,10 +323,7 @@ final class ThrottledMessages {
 
     void release() {
       bytes -= size();
-      releaseMemory.run();
-      if (ticket != null) {
-        ticket.cancel();
-      }
+      wait.end();
     }
 
     Released decode(Runnable onResults) {
@@ -312,6 +332,7 @@ final class ThrottledMessages {
             PublishBatchRequest.parseFrom(batch).getMessagesList(),
             firstSequence,
             decodedBytes,
+            rejection,
             onResults);
       } catch (InvalidProtocolBufferException e) {
         throw new IllegalStateException("cannot decode messages that this node has encoded", e);

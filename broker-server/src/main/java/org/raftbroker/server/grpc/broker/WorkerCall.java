@@ -99,7 +99,7 @@ abstract class WorkerCall<Q> extends ServerCall.Listener<Request<Q>> {
   }
 
   /** Requests the first frame. */
-  final void start() {
+  void start() {
     call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);
     call.request(1);
   }

@@ -31,6 +31,10 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
    */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
+  /** Envoy sets this header on a call that it has transcoded from JSON. */
+  static final Metadata.Key<String> TRANSCODED =
+      Metadata.Key.of("x-envoy-original-method", Metadata.ASCII_STRING_MARSHALLER);
+
   private enum Rpc {
     /** The worker streams its settlements, and leaves the group by half-closing the call. */
     CONSUME,
@@ -48,6 +52,13 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
   }
 
   private final Rpc rpc;
+
+  /**
+   * Some gRPC implementations, such as tonic, let a worker send only after the headers arrive. A
+   * JSON client instead needs them last, because they fix the HTTP status.
+   */
+  private final boolean sendsHeadersFirst;
+
   private final Function<Q, ConsumeRequest> asConsumeRequest;
   private Requests requests = Requests.AWAITING_WORKER;
   private Worker worker = Worker.getDefaultInstance();
@@ -60,15 +71,18 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
       Context context,
       ServerCall<Request<Q>, Encoded> call,
       Rpc rpc,
+      boolean sendsHeadersFirst,
       Function<Q, ConsumeRequest> asConsumeRequest) {
     super(context, call);
     this.rpc = rpc;
+    this.sendsHeadersFirst = sendsHeadersFirst;
     this.asConsumeRequest = asConsumeRequest;
   }
 
   static WorkerStream<ConsumeRequest> consume(
-      Context context, ServerCall<Request<ConsumeRequest>, Encoded> call) {
-    return new WorkerStream<>(context, call, Rpc.CONSUME, Function.identity());
+      Context context, ServerCall<Request<ConsumeRequest>, Encoded> call, Metadata headers) {
+    return new WorkerStream<>(
+        context, call, Rpc.CONSUME, !headers.containsKey(TRANSCODED), Function.identity());
   }
 
   static WorkerStream<Worker> receive(Context context, ServerCall<Request<Worker>, Encoded> call) {
@@ -76,7 +90,16 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
         context,
         call,
         Rpc.RECEIVE,
+        false,
         worker -> ConsumeRequest.newBuilder().setWorker(worker).build());
+  }
+
+  @Override
+  void start() {
+    if (sendsHeadersFirst) {
+      call.sendHeaders(new Metadata());
+    }
+    super.start();
   }
 
   @Override
@@ -103,7 +126,9 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
   }
 
   private Relay startRelay(Group group) {
-    call.sendHeaders(new Metadata());
+    if (!sendsHeadersFirst) {
+      call.sendHeaders(new Metadata());
+    }
     boolean hasDurableLeases = rpc == Rpc.RECEIVE;
     Relay started =
         new Relay(

@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.access.AuditLog;
 import org.raftbroker.server.access.Caller;
 
@@ -24,7 +25,7 @@ record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.
       response = CompletableFuture.failedFuture(e);
     }
     AuditLog log = caller.access().audit();
-    Supplier<String> text = () -> DebugFormat.singleLine().toString(request);
+    Supplier<String> text = () -> DebugFormat.singleLine().toString(withoutSecrets(request));
     return response.whenComplete(
         (done, failure) -> {
           if (failure != null) {
@@ -45,5 +46,11 @@ record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.
   @Override
   public void onRejected(Caller caller, RuntimeException cause) {
     caller.access().audit().rejected(caller, name, cause, () -> "(not decoded)");
+  }
+
+  private static Message withoutSecrets(Message request) {
+    return request instanceof ChangeAccessRequest change && change.hasCreateKey()
+        ? change.toBuilder().setCreateKey(change.getCreateKey().toBuilder().clearSha256()).build()
+        : request;
   }
 }

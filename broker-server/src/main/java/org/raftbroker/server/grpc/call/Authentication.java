@@ -6,6 +6,7 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
+import io.grpc.Status;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.Objects;
@@ -37,7 +38,7 @@ public record Authentication(
     implements ServerInterceptor {
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
-  private static final Metadata.Key<String> FORWARDED_FOR =
+  static final Metadata.Key<String> FORWARDED_FOR =
       Metadata.Key.of("x-forwarded-for", Metadata.ASCII_STRING_MARSHALLER);
   private static final Context.Key<Caller> CALLER = Context.key("raftbroker-caller");
 
@@ -126,7 +127,7 @@ public record Authentication(
               address(call, headers),
               String.valueOf(call.getMethodDescriptor().getBareMethodName()),
               rejection);
-      ErrorStatus.of(rejection).end(call, observer);
+      rejectionOf(call, rejection).end(call, observer);
       return new ServerCall.Listener<>() {};
     }
     MeteredCall.current().chargeToClient(caller.join().client());
@@ -137,6 +138,18 @@ public record Authentication(
     } finally {
       known.detach(before);
     }
+  }
+
+  /**
+   * Client-side health checking takes any error but UNIMPLEMENTED for an unhealthy node (gRFC A17).
+   * The client would make no calls, and so never learn what is wrong with its credential.
+   */
+  private static ErrorStatus rejectionOf(ServerCall<?, ?> call, CompletionException failure) {
+    return HealthWatch.isWatch(call)
+            && failure.getCause() instanceof BrokerException rejection
+            && ErrorStatus.of(rejection).code() == Status.Code.UNAUTHENTICATED
+        ? ErrorStatus.of(rejection, Status.Code.UNIMPLEMENTED)
+        : ErrorStatus.of(failure);
   }
 
   private Caller withRateLimit(Caller caller, ServerCall<?, ?> call, Metadata headers) {

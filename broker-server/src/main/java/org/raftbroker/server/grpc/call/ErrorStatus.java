@@ -19,9 +19,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The client-facing form of an error. Only this class maps rejections to gRPC codes and details.
- * The reason is the name of a {@link Reason}, or empty if the error has no such reason.
+ * The reason is the name of a {@link Reason}, or empty if the error has no such reason. {@code
+ * retryMillis} is 0 unless the error is temporary.
  */
-public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
+public record ErrorStatus(Code code, String reason, long retryMillis, com.google.rpc.Status proto) {
   static final String DOMAIN = "raftbroker";
 
   /** Metadata key for the invalid request field, for reasons that can apply to several fields. */
@@ -31,6 +32,10 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
       Metadata.Key.of(
           "grpc-status-details-bin",
           ProtoUtils.metadataMarshaller(com.google.rpc.Status.getDefaultInstance()));
+
+  /** Tells gRPC's built-in retries how long to wait, or, if negative, not to retry (gRFC A6). */
+  private static final Metadata.Key<String> PUSHBACK =
+      Metadata.Key.of("grpc-retry-pushback-ms", Metadata.ASCII_STRING_MARSHALLER);
 
   private static final Logger log = LoggerFactory.getLogger(ErrorStatus.class);
 
@@ -80,7 +85,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
           Any.pack(
               RetryInfo.newBuilder().setRetryDelay(Durations.fromMillis(retryMillis)).build()));
     }
-    return new ErrorStatus(code, rejection.reason().name(), proto.build());
+    return new ErrorStatus(code, rejection.reason().name(), retryMillis, proto.build());
   }
 
   /** Returns the status of a call whose deadline passed before the node started to handle it. */
@@ -93,6 +98,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     return new ErrorStatus(
         code,
         "",
+        0,
         com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage(message).build());
   }
 
@@ -101,6 +107,10 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     Metadata trailers = new Metadata();
     if (proto.getDetailsCount() > 0) {
       trailers.put(DETAILS, proto);
+    }
+    // A retry policy sees only the code, which both temporary and permanent errors have.
+    if (code == Code.RESOURCE_EXHAUSTED) {
+      trailers.put(PUSHBACK, Long.toString(retryMillis > 0 ? retryMillis : -1));
     }
     call.close(Status.fromCode(code).withDescription(proto.getMessage()), trailers);
     String method = call.getMethodDescriptor().getBareMethodName();
@@ -171,6 +181,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
           SPLIT_REFUSED,
           ARCHIVE_DISABLED,
           UNEXPECTED_LAST_ID,
+          PUBLISHER_FENCED,
           LEASE_LOST,
           SETTLED_OUT_OF_ORDER,
           LEVEL_TOO_LOW,

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.raftbroker.engine.quota.Charge;
 import org.raftbroker.engine.quota.Pacer;
+import org.raftbroker.engine.quota.Payer;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.quota.RateLimit;
 import org.raftbroker.engine.quota.Sender;
@@ -15,7 +16,6 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.Action;
-import org.raftbroker.server.access.Caller;
 
 /**
  * Adds up what a request costs its client and its tenants, and pays it to the {@link Pacer}. Not
@@ -23,7 +23,7 @@ import org.raftbroker.server.access.Caller;
  */
 public final class RateCost {
   private final Quotas quotas;
-  private final Caller caller;
+  private final Payer caller;
   private final Action action;
   private final boolean hasClientLimit;
   private final Map<String, Charge> byTenant = new HashMap<>();
@@ -32,7 +32,7 @@ public final class RateCost {
   private long bytes;
 
   /** Creates an empty cost for requests that need the given permission. */
-  public RateCost(Quotas quotas, Caller caller, Action action) {
+  public RateCost(Quotas quotas, Payer caller, Action action) {
     this.quotas = quotas;
     this.caller = caller;
     this.action = action;
@@ -40,7 +40,7 @@ public final class RateCost {
   }
 
   /** Returns the cost of publishing messages. */
-  public static RateCost of(Quotas quotas, Caller caller, List<PublishRequest> requests) {
+  public static RateCost of(Quotas quotas, Payer caller, List<PublishRequest> requests) {
     RateCost cost = new RateCost(quotas, caller, Action.PUBLISH);
     requests.forEach(cost::add);
     return cost;
@@ -116,7 +116,7 @@ public final class RateCost {
    *
    * @param onPaid runs on any thread, and must not block
    */
-  public Pacer.Ticket enqueue(Object flow, Runnable onPaid) {
+  Pacer.Ticket enqueue(Object flow, Runnable onPaid) {
     return quotas.pacer().enqueue(sender(flow), charges(), onPaid);
   }
 
@@ -126,7 +126,7 @@ public final class RateCost {
   }
 
   /** Returns the error for a request that cannot wait any longer. */
-  public BrokerException rejection(Object flow) {
+  BrokerException rejection(Object flow) {
     return quotas.pacer().rejection(sender(flow), charges());
   }
 

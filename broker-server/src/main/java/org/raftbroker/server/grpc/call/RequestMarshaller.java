@@ -4,6 +4,7 @@ import io.grpc.Codec;
 import io.grpc.Decompressor;
 import io.grpc.DecompressorRegistry;
 import io.grpc.KnownLength;
+import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.Marshaller;
 import java.io.IOException;
 import java.io.InputStream;
@@ -32,6 +33,11 @@ public record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshal
                 }
               },
               true);
+
+  /** Returns the marshaller for a generated method's requests. */
+  public static <T> RequestMarshaller<T> of(MethodDescriptor<T, ?> method, LimitsConfig limits) {
+    return new RequestMarshaller<>(new RequestDecoder<>(method, limits));
+  }
 
   @Override
   public Request<T> parse(InputStream stream) {

@@ -129,6 +129,6 @@ public final class ServiceBinding {
   }
 
   private <Q> RequestMarshaller<Q> requests(MethodDescriptor<Q, ?> method) {
-    return new RequestMarshaller<>(new RequestDecoder<>(method, limits));
+    return RequestMarshaller.of(method, limits);
   }
 }

@@ -1,6 +1,8 @@
 package org.raftbroker.server.grpc.call;
 
+import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerMethodDefinition;
@@ -16,7 +18,7 @@ record StandardHandler<Q, A>(ServerMethodDefinition<Q, A> method)
       ServerCall<Request<Q>, A> call, Metadata headers) {
     MeteredCall meter = MeteredCall.current();
     ServerCall.Listener<Q> handler =
-        method.getServerCallHandler().startCall((ServerCall<Q, A>) call, headers);
+        method.getServerCallHandler().startCall((ServerCall<Q, A>) withEarlyHeaders(call), headers);
     return new ServerCall.Listener<>() {
       @Override
       public void onMessage(Request<Q> request) {
@@ -43,6 +45,18 @@ record StandardHandler<Q, A>(ServerMethodDefinition<Q, A> method)
       public void onComplete() {
         handler.onComplete();
       }
+    };
+  }
+
+  /** Sends the headers of a bidirectional call at once, because its client may wait for them. */
+  private ServerCall<Request<Q>, A> withEarlyHeaders(ServerCall<Request<Q>, A> call) {
+    if (call.getMethodDescriptor().getType() != MethodType.BIDI_STREAMING) {
+      return call;
+    }
+    call.sendHeaders(new Metadata());
+    return new SimpleForwardingServerCall<>(call) {
+      @Override
+      public void sendHeaders(Metadata alreadySent) {}
     };
   }
 }

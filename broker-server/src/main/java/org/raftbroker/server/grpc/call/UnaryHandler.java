@@ -115,9 +115,6 @@ public record UnaryHandler<Q, A>(
 
   private static final int RESPONSE_DIVISOR = 10;
 
-  /** A call's wait for the rate limits. */
-  private record Throttled(RateCost cost, Pacer.Ticket ticket, Runnable releaseMemory) {}
-
   @Override
   public ServerCall.Listener<Request<Q>> startCall(
       ServerCall<Request<Q>, A> call, Metadata headers) {
@@ -147,7 +144,7 @@ public record UnaryHandler<Q, A>(
     private boolean isRunning;
     private FairLimiter.@Nullable Permit permit;
     private @Nullable Future<?> tooLate;
-    private @Nullable Throttled throttled;
+    private @Nullable RateWait throttled;
 
     // Written before the handoff to the event loop, read after it.
     private @Nullable A reply;
@@ -253,26 +250,21 @@ public record UnaryHandler<Q, A>(
 
     /** Gives up the call's permit, and admits the call again once its cost is paid. */
     private void throttle(RateCost cost) {
-      String flow = caller.identity();
-      observer.onThrottled(cost.messages());
-      cost.requirePayable(flow, deadline == null ? Pacer.MAX_WAIT : timeLeft(deadline));
-      if (!meter.inbound().hasRoomToWait(cost.bytes())) {
-        throw cost.rejection(flow);
-      }
+      observer.onThrottled(caller.name(), cost.messages());
+      boolean hasRoom = meter.inbound().hasRoomToWait(cost.bytes());
+      Duration left = deadline == null ? Pacer.MAX_WAIT : timeLeft(deadline);
+      throttled = new RateWait(cost, caller.identity(), meter.inbound(), cost.bytes());
+      throttled.begin(
+          left.compareTo(Pacer.MAX_WAIT) < 0 ? left : Pacer.MAX_WAIT,
+          hasRoom,
+          () -> resume(this::admit));
       releasePermit();
-      int bytes = request().encode();
-      meter.setRetained(bytes);
-      throttled =
-          new Throttled(
-              cost,
-              cost.enqueue(flow, () -> resume(this::admit)),
-              meter.inbound().holdThrottled(bytes));
+      meter.setRetained(request().encode());
     }
 
     private void endThrottling() {
       if (throttled != null) {
-        throttled.ticket.cancel();
-        throttled.releaseMemory.run();
+        throttled.end();
         throttled = null;
         arrivedNanos = System.nanoTime(); // waiting for a rate limit is not the node's latency
       }
@@ -284,7 +276,7 @@ public record UnaryHandler<Q, A>(
      */
     private void respondWithTimeout() {
       if (throttled != null) {
-        reject(throttled.cost.rejection(caller.identity()));
+        reject(throttled.rejection());
         return;
       }
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();

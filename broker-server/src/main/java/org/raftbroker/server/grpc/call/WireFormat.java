@@ -11,6 +11,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Content;
 import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.Publisher;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -19,6 +20,7 @@ import org.raftbroker.proto.AppendMessage;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublisherEpoch;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.storage.Outcome;
 
@@ -58,6 +60,16 @@ public record WireFormat(LimitsConfig limits) {
         : request.getBody().size();
   }
 
+  public Publisher toPublisher(PublisherEpoch sender) {
+    return sender.getId() == 0
+        ? Publisher.NONE
+        : new Publisher(
+            sender.getId(),
+            Integer.toUnsignedLong(sender.getEpoch()),
+            (int) limits.idempotencyWindow().toSeconds());
+  }
+
+  /** Converts a message or an append, without its publisher epoch. */
   public NewMessage toNewMessage(PublishRequest request) {
     return request.hasAppend() ? toAppend(request) : toSingleMessage(request);
   }
@@ -150,7 +162,9 @@ public record WireFormat(LimitsConfig limits) {
         headers,
         idempotency(request.getIdempotencyKey()),
         request.hasExpectedLastId() ? request.getExpectedLastId() : NewMessage.ANY_HEAD,
-        request.getDeliverAfterMillis());
+        request.getDeliverAfterMillis(),
+        List.of(),
+        Publisher.NONE);
   }
 
   public NewMessage toBroadcast(PublishRequest request) {
@@ -249,6 +263,12 @@ public record WireFormat(LimitsConfig limits) {
    * Outcome#isRejected}.
    */
   public static BrokerException rejection(NewMessage message, Outcome outcome, int position) {
+    if (outcome.id(position) == Outcome.FENCED) {
+      return new BrokerException(
+          Reason.PUBLISHER_FENCED,
+          "this message to \"%s\" was not stored, because its publisher has used a later epoch; send it with the current epoch, and give each process its own random publisher ID"
+              .formatted(message.subject()));
+    }
     OptionalLong head = outcome.unexpectedHead(position);
     if (head.isEmpty()) {
       return keyReused(message, outcome.id(position));

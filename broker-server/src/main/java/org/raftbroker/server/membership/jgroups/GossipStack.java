@@ -68,7 +68,8 @@ final class GossipStack {
       JGroupsConfig config,
       Supplier<List<Address>> moreContacts)
       throws IOException {
-    InetAddress bindHost = lookUp(bind);
+    InetAddress own = choose(advertised, bind, config.contacts());
+    InetAddress bindHost = advertised.equals(bind) ? own : lookUp(bind).get(0);
     TCP tcp = new TCP();
     tcp.setBindAddress(bindHost).setBindPort(bind.port()).setPortRange(0);
     tcp.setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
@@ -81,7 +82,7 @@ final class GossipStack {
     // immediately.
     tcp.enableSuspectEvents(true);
     if (!advertised.equals(bind)) {
-      tcp.setExternalAddr(lookUp(advertised)).setExternalPort(advertised.port());
+      tcp.setExternalAddr(own).setExternalPort(advertised.port());
     }
     long timeout = config.failureTimeout().toMillis();
     return List.of(
@@ -109,9 +110,19 @@ final class GossipStack {
         view.size() == 1 ? MERGE_MAX_INTERVAL_MILLIS : MERGE_MAX_INTERVAL_TOGETHER_MILLIS);
   }
 
-  private static InetAddress lookUp(Address address) throws IOException {
+  private static InetAddress choose(Address advertised, Address bind, List<Address> contacts)
+      throws IOException {
+    List<InetAddress> named = lookUp(advertised);
+    boolean isClear = named.size() == 1 && !named.get(0).isLoopbackAddress();
+    // An explicit loopback address must never open a port to other hosts.
+    return isClear || advertised.isLoopback()
+        ? named.get(0)
+        : OwnAddress.choose(named, OwnAddress.sourcesTo(contacts, bind.isWildcard()));
+  }
+
+  private static List<InetAddress> lookUp(Address address) throws IOException {
     try {
-      return InetAddress.getByName(address.host());
+      return List.of(InetAddress.getAllByName(address.host()));
     } catch (UnknownHostException e) {
       throw new IOException(
           "gossip cannot resolve this node's own host "

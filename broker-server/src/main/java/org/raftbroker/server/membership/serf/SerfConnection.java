@@ -1,7 +1,6 @@
 package org.raftbroker.server.membership.serf;
 
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.List;
 import java.util.Map;
@@ -45,9 +44,8 @@ final class SerfConnection implements AutoCloseable {
 
   /** Connects and performs the handshake, authenticating with the key unless it is empty. */
   static SerfConnection open(Address agent, String authKey) throws IOException {
-    Socket socket = new Socket();
+    Socket socket = Sockets.connect(agent, TIMEOUT_MILLIS);
     try {
-      socket.connect(new InetSocketAddress(agent.host(), agent.port()), TIMEOUT_MILLIS);
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(TIMEOUT_MILLIS);
       SerfConnection connection = new SerfConnection(socket);

@@ -1,8 +1,6 @@
 package org.raftbroker.server.membership.serf;
 
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -120,8 +118,8 @@ public final class SerfSource implements MemberSource {
   }
 
   private static boolean isListening(Address address) {
-    try (Socket socket = new Socket()) {
-      socket.connect(new InetSocketAddress(address.host(), address.port()), PROBE_TIMEOUT_MILLIS);
+    try {
+      Sockets.connect(address, PROBE_TIMEOUT_MILLIS).close();
       return true;
     } catch (IOException notRunning) {
       return false;

@@ -94,6 +94,20 @@ final class ConsumeCallsTest {
     assertThat(pull(5_000).getBatches(0).getMessages(0).getLease().getAttempt()).isEqualTo(1);
   }
 
+  /** Regression test: a clean shutdown made a large message in transit a suspect. */
+  @Test
+  void drainingWorkerReleasesALargeMessageWithoutBlame() throws Exception {
+    publish("jobs.a", 1 << 20);
+    StreamObserver<ConsumeRequest> requests = consume(JOIN);
+    nextLease();
+
+    requests.onNext(ConsumeRequest.newBuilder().setDrain(true).build());
+    requests.onCompleted();
+
+    assertThat(frames.end()).isNull();
+    assertThat(pull(5_000).getBatches(0).getMessages(0).getLastFailure()).isEmpty();
+  }
+
   @Test
   void halfCloseWhileJoiningEndsTheStream() throws Exception {
     consume(JOIN).onCompleted();
@@ -191,9 +205,11 @@ final class ConsumeCallsTest {
     assertThat(isSettled(lease)).isTrue();
   }
 
+  /** Regression test: the message was released, and so aborted every later call too. */
   @Test
-  void pullThatIsCancelledDuringItsResponseReleasesItsMessages() {
-    publish("jobs.a", 1 << 20);
+  void abortedPullCostsOnlyItsLargestMessageAnAttempt() {
+    publish("jobs.small", 10);
+    publish("jobs.large", 1 << 20);
     ManagedChannel narrow =
         NettyChannelBuilder.forAddress("127.0.0.1", node.port())
             .usePlaintext()
@@ -201,17 +217,40 @@ final class ConsumeCallsTest {
             .build();
     try {
       Received<PullRequest, PullResponse> unread = Received.manual();
-      BrokerGrpc.newStub(narrow).pull(pullRequest(5_000), unread);
-      await().until(() -> node.requests.delivered.get() == 1);
+      BrokerGrpc.newStub(narrow)
+          .pull(pullRequest(5_000).toBuilder().setMaxMessages(2).build(), unread);
+      await().until(() -> node.requests.delivered.get() == 2);
 
       unread.cancel();
 
-      assertThat(pull(5_000).getBatchesList())
-          .singleElement()
-          .matches(batch -> batch.getMessages(0).getLease().getAttempt() == 1);
+      assertThat(List.of(pull(5_000), pull(5_000)))
+          .map(response -> response.getBatches(0).getMessages(0))
+          .map(
+              leased ->
+                  leased.getLease().getSubject()
+                      + " "
+                      + leased.getLease().getAttempt()
+                      + " "
+                      + leased.getLastFailure())
+          .satisfiesExactly(
+              first -> assertThat(first).isEqualTo("jobs.small 1 "),
+              second -> assertThat(second).startsWith("jobs.large 2 the worker aborted"));
     } finally {
       narrow.shutdownNow();
     }
+  }
+
+  @Test
+  void cancelledLongPollCostsNoAttempt() {
+    Received<PullRequest, PullResponse> waiting = Received.all();
+    node.asyncBroker().pull(pullRequest(60_000), waiting);
+    pull(100);
+
+    waiting.cancel();
+    pull(100);
+    publish("jobs.a", 10);
+
+    assertThat(pull(5_000).getBatches(0).getMessages(0).getLease().getAttempt()).isEqualTo(1);
   }
 
   @Test

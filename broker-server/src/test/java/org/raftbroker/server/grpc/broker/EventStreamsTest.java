@@ -25,7 +25,7 @@ import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
-import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -133,7 +133,7 @@ final class EventStreamsTest {
   private void replaceAfterStoreReads(int from, int to) {
     var replacement =
         new Command.AppendBatch(
-            List.of(new NewMessage(new Subject(ACCOUNT), ByteString.EMPTY, 0, Map.of(), null)));
+            List.of(NewMessages.of(new Subject(ACCOUNT), ByteString.EMPTY, 0, Map.of(), null)));
     AtomicInteger reads = new AtomicInteger();
     shard().afterRead =
         () -> {

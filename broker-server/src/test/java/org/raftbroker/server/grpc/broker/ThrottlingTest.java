@@ -143,7 +143,7 @@ final class ThrottlingTest {
   @Test
   void openStreamReportsThrottlingAndAdoptsTheLatestLimitOfItsProxy() throws Exception {
     open(proxied("a", "0", "1"), "unordered")
-        .onNext(frame("x".repeat(200), 10).toBuilder().setMaxWaitMillis(600_000).build());
+        .onNext(frame("x".repeat(200), 10).toBuilder().setMaxWaitMillis(3_600_000).build());
     assertThat(responses.next().getThrottled()).isTrue();
 
     assertThat(
@@ -160,7 +160,11 @@ final class ThrottlingTest {
   void otherSubjectsPassAThrottledTenantWhoseOrderSurvivesAPolicyChange() throws Exception {
     node.setTenants(tenant().setBytesPerSecond(1).build());
     var requests = open(node.channel(), "unordered");
-    requests.onNext(frameOfBytes("tenant.a", 1_000).addMessages(message("free", 0)).build());
+    requests.onNext(
+        frameOfBytes("tenant.a", 1_000)
+            .setMaxWaitMillis(3_600_000)
+            .addMessages(message("free", 0))
+            .build());
     assertThat(take(1).get(0).getSequence()).isEqualTo(2);
 
     // A new name has a new bucket, which pays for a small message at once.
@@ -175,13 +179,30 @@ final class ThrottlingTest {
         .containsOnly("1=1", "3=2");
   }
 
+  /** Regression test: it waited until its timeout, and delayed the client's other subjects. */
+  @Test
+  void messageThatCanNeverPassFailsAtOnceAndPermanently() throws Exception {
+    var requests = open(proxied("a", "10", "0"), "unordered");
+
+    requests.onNext(
+        PublishStreamRequest.newBuilder()
+            .addMessages(append("orders", 1_000))
+            .addMessages(message("orders", 0))
+            .setMaxWaitMillis(60_000)
+            .build());
+
+    List<PublishResult> results = take(2);
+    assertThat(Rejection.of(results.get(0).getError()).reason()).isEqualTo("BATCH_INVALID");
+    assertThat(results.get(1).getId()).isOne();
+  }
+
   /** Regression test: the stream stopped reading, so calls on other subjects timed out. */
   @Test
   void tenantThatFillsAStreamOfCallsIsRejectedSoThatOtherSubjectsPass() throws Exception {
-    node.setTenants(tenant().setBytesPerSecond(1).build());
+    node.setTenants(tenant().setBytesPerSecond(1_000).build());
     var requests = open(node.channel(), "unordered");
 
-    Collections.nCopies(20, frameOfBytes("tenant.a", 1 << 19).setMaxWaitMillis(600_000).build())
+    Collections.nCopies(20, frameOfBytes("tenant.a", 1 << 19).setMaxWaitMillis(80_000_000).build())
         .forEach(requests::onNext);
     requests.onNext(frame("free", 1));
 
@@ -214,7 +235,7 @@ final class ThrottlingTest {
   void overdueMessageFailsTogetherWithTheLaterMessagesOfItsSubject() throws Exception {
     var requests = open(proxied("a", "0", "100"), "unordered");
 
-    requests.onNext(frameOfBytes("orders", 100_000).setMaxWaitMillis(100).build());
+    requests.onNext(frameOfBytes("orders", 2_000).setMaxWaitMillis(100).build());
     requests.onNext(frame("orders", 1_000));
 
     assertThat(take(1_001))

@@ -52,7 +52,7 @@ final class ModelProcess {
         new PeerProber(
             membership,
             target -> cluster.network.probe(node, target),
-            cluster.network::resolve,
+            host -> List.of(cluster.network.resolve(host)),
             Runnable::run);
     map = new CurrentMap(ClusterMap.of(3, 1, List.of()));
     map.watch(known -> membership.reportMapped(members(known)));

@@ -27,9 +27,14 @@ public record ClientAccess(List<String> addresses, @Nullable Path certificates) 
 
   /** Returns a Java client, which the caller closes. */
   public BrokerClient connect() {
+    return connect(TIMEOUT);
+  }
+
+  /** Returns a Java client with the given timeout, which the caller closes. */
+  public BrokerClient connect(Duration timeout) {
     return BrokerClient.builder(addresses.toArray(String[]::new))
         .credentials(credentials())
-        .timeout(TIMEOUT)
+        .timeout(timeout)
         .build();
   }
 

@@ -110,6 +110,16 @@ final class RaftBrokerServers implements Servers {
   }
 
   @Override
+  public Garbage garbage() {
+    // A secured deployment's metrics need a credential.
+    return deployment != null
+        ? Garbage.UNKNOWN
+        : IntStream.rangeClosed(1, COUNT)
+            .mapToObj(n -> Garbage.of(cluster.node(n).httpBody("/metrics")))
+            .reduce(Garbage.NONE, Garbage::plus);
+  }
+
+  @Override
   public Publishing publisher() {
     Publisher publisher = clients.get(0).publisher(); // closed with the client
     return (subject, body, key) -> publisher.publish(request(subject, body, key));

@@ -10,6 +10,8 @@ enum Row {
   P99_AT_1000("1,000/s, p99", "%.1f ms", false),
   P50_AT_LEADER("1,000/s, p50 at the leader", "%.1f ms", false),
   P50_AT_FOLLOWERS("1,000/s, p50 at the followers", "%.1f ms", false),
+  ALLOCATED("1,000/s, heap that a server allocates per publish", "%.1f KiB", false),
+  PAUSED("1,000/s, time that a server is paused for garbage collection", "%.2f%%", false),
   P99_OF_LARGE("500/s of 16 KiB, p99", "%.1f ms", false),
   WRITTEN("500/s of 16 KiB, bytes that a server writes for one", "%.1f", false),
   WRITTEN_WITH_2_GIB("the same at new servers, 2 GiB per RaftBroker node", "%.1f", false),
@@ -64,10 +66,18 @@ enum Row {
       case CALLERS -> Map.of(CALLERS, rate);
       case LATENCY ->
           Map.of(
-              P50_AT_1000, sample.millis(50),
-              P99_AT_1000, sample.millis(99),
-              P50_AT_LEADER, sample.leaderMedianMillis(),
-              P50_AT_FOLLOWERS, sample.followerMedianMillis());
+              P50_AT_1000,
+              sample.millis(50),
+              P99_AT_1000,
+              sample.millis(99),
+              P50_AT_LEADER,
+              sample.leaderMedianMillis(),
+              P50_AT_FOLLOWERS,
+              sample.followerMedianMillis(),
+              ALLOCATED,
+              sample.allocatedKibPerMessage(),
+              PAUSED,
+              sample.pausedPercent());
       case LARGE -> Map.of(P99_OF_LARGE, sample.millis(99), WRITTEN, written);
       case PEAK_512 -> Map.of(OUTSTANDING_512, rate);
       case PEAK_4096 ->

@@ -10,19 +10,26 @@ import org.raftbroker.bench.Meter.Interval;
  * @param byServer the acknowledgements, with latencies from the scheduled send time. With {@link
  *     Workload.Mode#ALL_SERVERS}, each element belongs to one server, and the leader's is first
  * @param cpuSeconds CPU time of all servers
+ * @param garbage the garbage of all servers
  * @param cost what a {@link CostMeter} measured, which may include work before and after the
  *     interval
  */
 record Sample(
-    double seconds, List<Interval> byServer, long delivered, double cpuSeconds, Cost cost) {
+    double seconds,
+    List<Interval> byServer,
+    long delivered,
+    double cpuSeconds,
+    Garbage garbage,
+    Cost cost) {
 
   /** Returns a sample without latencies. */
   static Sample of(long messages, long nanos) {
-    return new Sample(nanos / 1e9, List.of(Interval.of(messages)), messages, 0, Cost.NONE);
+    return new Sample(
+        nanos / 1e9, List.of(Interval.of(messages)), messages, 0, Garbage.NONE, Cost.NONE);
   }
 
   Sample withCost(Cost measured) {
-    return new Sample(seconds, byServer, delivered, cpuSeconds, measured);
+    return new Sample(seconds, byServer, delivered, cpuSeconds, garbage, measured);
   }
 
   Sample plus(Sample other) {
@@ -35,6 +42,7 @@ record Sample(
         both,
         delivered + other.delivered,
         cpuSeconds + other.cpuSeconds,
+        garbage.plus(other.garbage),
         cost.plus(other.cost));
   }
 
@@ -68,6 +76,14 @@ record Sample(
 
   double writtenPerByte(Workload workload) {
     return cost.bytesWritten() / Servers.COUNT / acknowledged() / workload.traffic().bodyBytes();
+  }
+
+  double allocatedKibPerMessage() {
+    return garbage.allocatedBytes() / Servers.COUNT / acknowledged() / 1024;
+  }
+
+  double pausedPercent() {
+    return 100 * garbage.pausedSeconds() / Servers.COUNT / seconds;
   }
 
   double residentMib() {

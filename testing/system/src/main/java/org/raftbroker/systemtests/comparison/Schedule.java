@@ -3,6 +3,7 @@ package org.raftbroker.systemtests.comparison;
 import com.sun.management.OperatingSystemMXBean;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDate;
@@ -11,6 +12,8 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -134,6 +137,7 @@ final class Schedule {
             plan.profile(),
             system.servers().version(),
             LocalDate.now(ZoneOffset.UTC).toString(),
+            cpuModel(),
             machine.getAvailableProcessors(),
             Math.round(machine.getTotalMemorySize() / (double) (1 << 30)),
             fsyncMillis,
@@ -141,6 +145,18 @@ final class Schedule {
             figures,
             compilerShare,
             curve));
+  }
+
+  /** Includes the family and model numbers, because a virtual machine may hide the product name. */
+  private static String cpuModel() throws IOException {
+    Path info = Path.of("/proc/cpuinfo");
+    String text = Files.exists(info) ? Files.readString(info) : "";
+    Matcher model =
+        Pattern.compile("cpu family\\s*: (\\d+)\nmodel\\s*: (\\d+)\nmodel name\\s*: (.+)")
+            .matcher(text);
+    return model.find()
+        ? "%s, family %s, model %s".formatted(model.group(3), model.group(1), model.group(2))
+        : System.getProperty("os.arch");
   }
 
   private void report(Benchmark benchmark, Contender contender, String message) {

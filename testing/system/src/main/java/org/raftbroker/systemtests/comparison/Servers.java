@@ -40,6 +40,11 @@ interface Servers extends AutoCloseable {
 
   List<Long> pids();
 
+  /** Returns the totals of all servers since they started. */
+  default Garbage garbage() {
+    return Garbage.UNKNOWN;
+  }
+
   /** Returns an asynchronous publisher for many in-flight messages. Closed with the servers. */
   Publishing publisher() throws Exception;
 

@@ -99,7 +99,7 @@ public final class Table {
         Locale.ROOT,
         """
         Medians of all rounds, with their range, %s. † marks figures for which JIT compilers used 5%% or more of the CPU time.
-        The servers and the load shared %d CPUs and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
+        The servers and the load shared %d CPUs (%s) and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
         Per round, fixed rates were measured for %d s, synchronous publishers and work queues for %d s, writes with 2 GiB for %d s,
         and peak rates for %d s. Replays read %,d messages, or %,d per subject among 1,000; archiving used %,d messages.
         A ratio says how many times as good RaftBroker is: **below 1 it loses**.%s
@@ -110,6 +110,7 @@ public final class Table {
             .sorted()
             .collect(Collectors.joining(", ")),
         last.processors(),
+        last.cpu(),
         last.memoryGib(),
         Results.median(results.turns().stream().mapToDouble(Turn::fsyncMillis).toArray()),
         Benchmark.LATENCY.units * last.seconds(),

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
  * One round of a benchmark on one system.
  *
  * @param date the measurement date, in ISO format
+ * @param cpu the CPU model, on which the ratios between systems depend
  * @param fsyncMillis median time to write 4 KiB durably in the servers' directory
  * @param seconds see {@link Plan#seconds}
  * @param figures the results, omitting rows that could not be measured on this system or machine
@@ -19,6 +20,7 @@ public record Turn(
     Profile profile,
     String version,
     String date,
+    String cpu,
     int processors,
     long memoryGib,
     double fsyncMillis,

@@ -73,6 +73,8 @@ final class WorkloadRun {
    *     meaningless
    */
   Sample run(Duration before, Duration measured) throws InterruptedException {
+    // Read outside the load, which a request for metrics would delay.
+    Garbage garbageBefore = servers.garbage();
     start();
     Thread.sleep(before.toMillis()); // lets the load reach its full rate
     long startNanos = System.nanoTime();
@@ -83,7 +85,9 @@ final class WorkloadRun {
         nextIntervals().stream()
             .map(one -> new Meter.Interval(0, one.micros(), one.failures()))
             .toList();
-    return sample.plus(new Sample(0, late, 0, 0, Cost.NONE));
+    double measuredShare = measured.toNanos() / (double) measured.plus(before).toNanos();
+    Garbage garbage = servers.garbage().since(garbageBefore, measuredShare);
+    return sample.plus(new Sample(0, late, 0, 0, garbage, Cost.NONE));
   }
 
   /** Publishes all messages up to the limit. */
@@ -113,6 +117,7 @@ final class WorkloadRun {
         nextIntervals(),
         delivered.sum() - deliveredBefore,
         cpuSeconds() - cpuBefore,
+        Garbage.NONE,
         Cost.NONE);
   }
 

@@ -9,7 +9,8 @@ import java.util.Map;
 
 /**
  * Checks the order of IDs. If one call was acknowledged before another began, it has the lower ID.
- * On a publish stream, a later message has the higher ID.
+ * On a publish stream, a later message has the higher ID. So has a client library's later message,
+ * even if the library has given up on the earlier one.
  */
 final class OrderCheck {
   private OrderCheck() {}
@@ -17,6 +18,26 @@ final class OrderCheck {
   static void check(SubjectHistory history, Findings findings) {
     checkTime(history, findings);
     checkStreams(history, findings);
+    checkClients(history, findings);
+  }
+
+  private static void checkClients(SubjectHistory history, Findings findings) {
+    Map<ByteString, Long> idByBody = new HashMap<>();
+    history.anyLog().messages().forEach(message -> idByBody.put(message.body(), message.id()));
+    Map<String, Long> lastIdByClient = new HashMap<>();
+    for (Publish publish : history.publishes()) {
+      Long id = idByBody.get(publish.body());
+      Long earlier =
+          id == null || publish.client() == null ? null : lastIdByClient.put(publish.client(), id);
+      if (earlier != null && id != null && earlier > id) {
+        findings.add(
+            Finding.Kind.REORDERED,
+            history.subject(),
+            earlier,
+            "id %s is stored behind id %s, which %s published later"
+                .formatted(earlier, id, publish.client()));
+      }
+    }
   }
 
   /** An ID, and the time range in which the broker assigned it. */

@@ -12,6 +12,7 @@ public final class Publish {
   private final String subject;
   private final ByteString body;
   private final @Nullable String key;
+  private volatile @Nullable String client;
   // Copy-on-write so that the checker can read concurrently. Retries are rare.
   private final List<Attempt> attempts = new CopyOnWriteArrayList<>();
 
@@ -19,6 +20,16 @@ public final class Publish {
     this.subject = subject;
     this.body = body;
     this.key = key;
+  }
+
+  /** Names the client library instance, which must store a subject's messages in call order. */
+  public Publish inOrderOf(String name) {
+    client = name;
+    return this;
+  }
+
+  @Nullable String client() {
+    return client;
   }
 
   public Attempt attempt(long atNanos) {

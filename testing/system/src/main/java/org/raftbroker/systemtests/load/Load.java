@@ -10,7 +10,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.Awaitility;
+import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.systemtests.cluster.ClientAccess;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.history.Attempt;
 import org.raftbroker.systemtests.history.History;
@@ -63,6 +65,22 @@ public final class Load implements AutoCloseable {
     } catch (RuntimeException | Error e) {
       load.close();
       throw e;
+    }
+  }
+
+  /**
+   * Adds publishers that use the Java library, one per node. The nodes must support publisher
+   * epochs.
+   */
+  public void addLibraryPublishers(ClientAccess access) {
+    for (int node = 0; node < nodes.size(); node++) {
+      String name = "library-" + node;
+      BrokerClient client = access.rotated(node).connect(LibraryPublisher.TIMEOUT);
+      add(
+              name,
+              new LibraryPublisher(
+                  name, subject(), client, payloads(name), pace(), history, progress))
+          .start();
     }
   }
 
@@ -161,10 +179,11 @@ public final class Load implements AutoCloseable {
     return new Pacer(plan.messagesPerSecond());
   }
 
-  private void add(String name, Runnable client) {
+  private Thread add(String name, Runnable client) {
     Thread thread = new Thread(client, name);
     thread.setUncaughtExceptionHandler((t, defect) -> progress.defect(defect));
     threads.add(thread);
+    return thread;
   }
 
   public long acknowledged() {

@@ -9,12 +9,20 @@ import org.raftbroker.systemtests.scale.ScaleCheck;
  * Replaces a disk while clients publish small messages, and checks that the throttled transfer ends
  * and that no node's heap grows meanwhile.
  *
- * @param entriesPerSecond the load's rate. Group commit may combine messages into fewer entries
+ * @param duration the shortest transfer; a machine that commits entries slowly needs a longer one
+ * @param messagesPerSecond the load's rate. Group commit may combine messages into fewer entries
  */
-record LongTransfer(Duration duration, long bytesPerSecond, int entriesPerSecond) {
+record LongTransfer(Duration duration, long bytesPerSecond, int messagesPerSecond) {
   static final int BODY_BYTES = 16;
 
   private static final int MIN_SAMPLES = 12;
+
+  /** Enough to detect a leak of 300 bytes per entry. */
+  private static final int MIN_ENTRIES = 40_000;
+
+  /** How long the entry rate is measured, after a warm-up of the same length. */
+  private static final Duration PROBE = Duration.ofSeconds(10);
+
   private static final long EXTRA_FILL_BYTES = 4 << 20;
 
   long storeBytes() {
@@ -27,6 +35,30 @@ record LongTransfer(Duration duration, long bytesPerSecond, int entriesPerSecond
 
   /** Runs the check on a cluster that is filled to {@link #storeBytes}, and returns a summary. */
   String run(FilledCluster filled) throws Exception {
+    LongTransfer sized = sizedFor(filled);
+    filled.fill(sized.storeBytes() - storeBytes());
+    return sized.replaceDisk(filled);
+  }
+
+  /** Returns a transfer that lasts for enough entries, with a margin of one half. */
+  private LongTransfer sizedFor(FilledCluster filled) throws Exception {
+    NodeWatch watch = new NodeWatch(filled.testbed, Wait.WAIT_LIMIT, Wait.WAIT_LIMIT);
+    filled.startLoad();
+    watch.during("the nodes are warm", PROBE, Set.of());
+    long firstIndex = filled.leader().getCommitIndex();
+    watch.during("the entry rate is known", PROBE, Set.of());
+    long entries = filled.leader().getCommitIndex() - firstIndex;
+    filled.stopLoad();
+    Duration needed = PROBE.multipliedBy(MIN_ENTRIES * 3 / 2).dividedBy(entries);
+    filled.testbed.report.print(
+        "%s entries/s need a transfer of %s s"
+            .formatted(entries / PROBE.toSeconds(), needed.toSeconds()));
+    return needed.compareTo(duration) > 0
+        ? new LongTransfer(needed, bytesPerSecond, messagesPerSecond)
+        : this;
+  }
+
+  private String replaceDisk(FilledCluster filled) throws Exception {
     Testbed testbed = filled.testbed;
     Report report = testbed.report;
     awaitSnapshot(filled);
@@ -40,14 +72,13 @@ record LongTransfer(Duration duration, long bytesPerSecond, int entriesPerSecond
 
     NodeWatch watch = new NodeWatch(testbed, interval(), Wait.WAIT_LIMIT.plus(duration));
     watch.during("the transfer should end", duration, Set.of());
-    long entryRate = (filled.leader().getCommitIndex() - firstIndex) / duration.toSeconds();
+    long entries = filled.leader().getCommitIndex() - firstIndex;
     report.require(
         testbed.cluster().replica(n, 0).stream().allMatch(r -> r.getAppliedIndex() < firstIndex),
         "the transfer ended early, so it was not throttled");
     report.require(
-        entryRate >= entriesPerSecond / 4,
-        "only %s Raft entries per second were committed, too few to detect growth"
-            .formatted(entryRate));
+        entries >= MIN_ENTRIES,
+        "only %s Raft entries were committed, too few to detect growth".formatted(entries));
     testbed.brokers().all().forEach(node -> checkHeap("n" + node, watch, report));
 
     filled.awaitInService(n, watch);
@@ -56,7 +87,7 @@ record LongTransfer(Duration duration, long bytesPerSecond, int entriesPerSecond
     filled.stopLoad();
     filled.verify(n);
     return "transfer of %s s beside %s entries/s, peak live heap %s MiB"
-        .formatted(seconds, entryRate, peakBytes >> 20);
+        .formatted(seconds, entries / duration.toSeconds(), peakBytes >> 20);
   }
 
   /** Keeps filling until a snapshot has the whole size, because the transfer sends a snapshot. */

@@ -25,6 +25,9 @@ final class PublishWorkload implements Workload {
     }
     maxStall = Duration.ofSeconds(plan.maxStallSeconds);
     load = Load.start(clients, testbed.nodeClients(), seed);
+    if (!plan.operations.contains(Operation.UPGRADE)) {
+      load.addLibraryPublishers(testbed.access());
+    }
   }
 
   @Override

@@ -98,7 +98,7 @@ public final class Scale implements Callable<Integer> {
       fallbackValue = "1800",
       converter = PositiveNumber.class,
       description =
-          "Instead of the steps, replaces a disk with a transfer of this duration (default: 1800),"
+          "Instead of the steps, replaces a disk with a transfer of at least this duration (default: 1800),"
               + " beside many small Raft entries. The transfer must end, and no heap may grow.")
   private @Nullable Integer transferSeconds;
 
@@ -295,7 +295,7 @@ public final class Scale implements Callable<Integer> {
     try (Testbed testbed = testbed(throttled, directory)) {
       var filled =
           new FilledCluster(
-              testbed, SUBJECTS, transfer.entriesPerSecond(), LongTransfer.BODY_BYTES);
+              testbed, SUBJECTS, transfer.messagesPerSecond(), LongTransfer.BODY_BYTES);
       startAndFill(filled, transfer.storeBytes());
       return transfer.run(filled);
     }

@@ -16,6 +16,8 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.Subjects;
+import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClientAccess;
@@ -224,11 +226,18 @@ final class Testbed implements AutoCloseable {
 
   /** Waits until all subjects with the prefix have been evicted from local storage. */
   void awaitEvicted(String prefix) {
-    Wait.until(
-        "the local copies are evicted",
-        EVICTION_TIMEOUT,
-        () ->
-            client().subjects().list(prefix).allMatch(subject -> subject.getStoredMessages() == 0));
+    // One pass, because polling the whole list would take the CPU from the eviction.
+    Subjects subjects = client().subjects();
+    subjects
+        .list(prefix)
+        .filter(listed -> listed.getStoredMessages() > 0)
+        .map(SubjectDescription::getSubject)
+        .forEach(
+            name ->
+                Wait.until(
+                    "the local copies of " + name + " are evicted",
+                    EVICTION_TIMEOUT,
+                    () -> subjects.describe(name).join().getStoredMessages() == 0));
   }
 
   /** Starts a node that is down, and waits until it is ready. */

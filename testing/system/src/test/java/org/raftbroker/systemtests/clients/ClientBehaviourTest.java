@@ -170,24 +170,28 @@ class ClientBehaviourTest {
     assertThat(client.await("finished " + group + ".second", 20)).containsOnly("true");
   }
 
-  /** Regression test: other subjects waited until the rejected messages had timed out. */
+  /** Regression test: paused messages failed early, to make room. */
   @Test
-  void rejectedSubjectDoesNotKeepTheWindowFull() {
+  void fullWindowMakesTheCallerWaitAndFailsNothing() {
     setQuota(Tenant.newBuilder().setMaxSubjects(1));
     assertThat(client.publish(group + ".first", "a")).isEqualTo("1");
-    Duration timeout = Duration.ofSeconds(12);
-    client.connect(address(1), timeout, "");
-    long began = System.nanoTime();
+    client.connect(address(1), Duration.ofSeconds(18), "");
+    List<String> before = rejectionCounters();
+    client.send("track", group + ".second", 0, 1 << 20);
+    Awaitility.await().atMost(TIMEOUT).until(() -> !rejectionCounters().equals(before));
 
-    for (int tag = 0; tag < 18; tag++) {
-      client.send("track", group + ".second", tag, 1 << 20);
+    for (int tag = 1; tag < 12; tag++) {
       client.send("track", subject, tag, 0);
+      client.send("track", group + ".second", tag, 1 << 20);
     }
-
-    assertThat(client.await("tracked " + subject, 18)).allMatch(line -> line.endsWith(" stored"));
-    assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(timeout);
+    Awaitility.await()
+        .during(Duration.ofSeconds(4))
+        .atMost(TIMEOUT)
+        .until(() -> client.printed("tracked " + group).isEmpty());
     setQuota(Tenant.newBuilder().setMaxSubjects(2));
-    assertThat(client.await("tracked " + group + ".second", 18).get(0)).contains("quota");
+
+    assertThat(client.await("tracked " + group + ".second", 12))
+        .allMatch(line -> line.endsWith(" stored"));
   }
 
   @Test
@@ -736,6 +740,24 @@ class ClientBehaviourTest {
     assertThat(client.ask("purge", subject, 2)).isEqualTo("3");
     assertThat(client.ask("last", subject)).isEqualTo("none");
     assertThat(client.ask("last", "a..b")).startsWith("error SUBJECT_INVALID");
+  }
+
+  @Test
+  void removedMessagesFailAReadAndKeepTheirLastId() {
+    assertThat(client.ask("head", subject)).isEqualTo("0");
+    assertThat(client.ask("append", subject, "a,b,c", "", 0)).isEqualTo("3");
+    assertThat(client.ask("head", subject)).isEqualTo("3");
+
+    assertThat(client.ask("purge", subject, 2)).isEqualTo("3");
+    assertThat(client.ask("read", subject, 1))
+        .startsWith("error MESSAGE_REMOVED")
+        .contains("1 to 2");
+    assertThat(client.ask("skim", subject)).isEqualTo("3,end 3");
+
+    assertThat(client.ask("purge", subject, 3)).isEqualTo("4");
+    assertThat(client.ask("skim", subject)).isEqualTo("end 3");
+    assertThat(client.ask("head", subject)).isEqualTo("3");
+    assertThat(client.ask("append", subject, "d", "", 3)).isEqualTo("4");
   }
 
   @Test

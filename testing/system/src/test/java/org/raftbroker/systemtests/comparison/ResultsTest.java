@@ -72,6 +72,7 @@ class ResultsTest {
         Profile.CLOUD,
         "1.0",
         "2026-12-18",
+        "AMD EPYC",
         2,
         24,
         2.25,
@@ -103,7 +104,7 @@ class ResultsTest {
     String chart = Chart.svg(TWO_SYSTEMS);
 
     assertThat(chart)
-        .contains("<rect class=\"worse\" x=\"450.0\" y=\"310\" width=\"170.0\"")
+        .contains("<rect class=\"worse\" x=\"450.0\" y=\"370\" width=\"170.0\"")
         .contains("<rect class=\"better\" x=\"620.0\" y=\"70\" width=\"170.0\"");
   }
 
@@ -162,6 +163,17 @@ class ResultsTest {
     Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));
     var curve = List.of(new Turn.Point(500, 4000), new Turn.Point(1000, 2500));
     return new Turn(
-        contender, Profile.LOCAL, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures, 0.01, curve);
+        contender,
+        Profile.LOCAL,
+        "1.0",
+        "2026-12-18",
+        "AMD EPYC",
+        2,
+        24,
+        0.25,
+        10,
+        figures,
+        0.01,
+        curve);
   }
 }

@@ -10,10 +10,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.support.Repository;
 
-/**
- * Checks the table of promises in the fault report, from which CI takes the tests that it always
- * runs.
- */
+/** Checks the table of promises in the fault report, and CI's list of the tests in that table. */
 class PromisesTest {
   private final List<Path> files = Repository.files();
   private final String promises = section("docs/reference/fault-report.md", "Promises");
@@ -42,6 +39,16 @@ class PromisesTest {
                 assertThat(findAll("`(.+?)`", cell))
                     .isNotEmpty()
                     .allSatisfy(test -> assertThat(exists(test)).as(test).isTrue()));
+  }
+
+  @Test
+  void ciRunsExactlyTheTestsInTheTable() throws IOException {
+    List<String> inTable = findAll("`(.+?)`", String.join("\n", findAll("(?m)^(\\|.*)", promises)));
+    List<String> inCi =
+        findAll(
+            "(?m)^([^#\n].*)", Files.readString(Repository.ROOT.resolve("testing/promised-tests")));
+
+    assertThat(inCi).doesNotHaveDuplicates().hasSameElementsAs(inTable);
   }
 
   @Test

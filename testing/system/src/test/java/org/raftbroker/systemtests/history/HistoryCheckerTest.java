@@ -77,6 +77,15 @@ class HistoryCheckerTest {
   }
 
   @Test
+  void detectsMessageStoredBehindItsClientsLaterOne() {
+    publish("a", "key-a").inOrderOf("library").attempt(0).unknown("DEADLINE_EXCEEDED", 10);
+    publish("b", "key-b").inOrderOf("library").attempt(20).acknowledged(1, 30);
+    everywhere(messages("b", "a"));
+
+    assertThat(kinds()).containsExactly(Kind.REORDERED);
+  }
+
+  @Test
   void keyedPublishWithUnknownOutcomeMayBeAbsent() {
     publish("a", "key-a").attempt(0).unknown("UNAVAILABLE", 10);
     everywhere(List.of());

@@ -13,6 +13,7 @@ import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -37,6 +38,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -599,6 +601,7 @@ class EnvoyTest {
                   () -> post(http, json(envoy, "Publish", message)),
                   response -> response.statusCode() == 429);
       assertThat(limited.headers().firstValue("retry-after")).contains("1");
+      assertError(limited, 429, 8, "RATE_LIMITED");
     }
   }
 
@@ -678,6 +681,189 @@ class EnvoyTest {
       }
       assertThat(post(http, json(envoy, "Publish", valid)).body()).isEqualTo("{\"id\":\"1\"}");
     }
+  }
+
+  /** Regression test: "hello world" was acknowledged, and stored as seven other bytes. */
+  @Test
+  void jsonBodyIsStoredAsSentOrRejected(LocalCluster cluster)
+      throws IOException, InterruptedException {
+    List<String> invalid =
+        List.of(
+            "hello world",
+            "order-17",
+            "aGk",
+            "aGl=",
+            "aR==",
+            "aGk=aGk=",
+            "a===",
+            "aGk=\\n",
+            "aGVs\\nbG8=",
+            "\\u0141GVs",
+            "====");
+    Map<String, String> valid =
+        Map.of(
+            "",
+            "",
+            "aGk=",
+            "aGk=",
+            "aQ==",
+            "aQ==",
+            "\\/\\u002B8\\u003d",
+            "/+8=",
+            "\\/\\u002f".repeat(1 << 17),
+            "//".repeat(1 << 17));
+    String message =
+        "{\"subject\": \"envoy.base64\", \"headers\": {\"body\": \"a b\"}, \"body\": \"%s\"}";
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+      for (String body : invalid) {
+        String one = message.formatted(body);
+        String batch = "{\"messages\": [" + one + "]}";
+        String append =
+            "{\"append\": {\"subject\": \"a\", \"messages\": [{\"body\": \"" + body + "\"}]}}";
+        for (var request :
+            List.of(
+                json(envoy, "Publish", one),
+                json(envoy, "Publish", append),
+                json(envoy, "Broadcast", one),
+                json(envoy, "PublishBatch", batch),
+                json(envoy, "PublishStream", "[" + batch + "]"))) {
+          assertThat(post(http, request).body()).as(body).contains("is not Base64", "base64 -w0");
+        }
+      }
+      assertThat(
+              post(http, json(envoy, "Publish", message.formatted("aGk=\", \"body\": \"aQ==")))
+                  .body())
+          .contains("occurs twice");
+      for (var body : valid.entrySet()) {
+        assertThat(
+                post(http, json(envoy, "Publish", message.formatted(body.getKey()))).statusCode())
+            .isEqualTo(200);
+        String fetched =
+            post(http, json(envoy, "Fetch", "{\"subject\": \"envoy.base64\", \"last\": true}"))
+                .body();
+        assertThat(fetched.contains("\"body\":\"" + body.getValue() + "\""))
+            .isEqualTo(!body.getValue().isEmpty());
+      }
+    }
+  }
+
+  /**
+   * Regression test: the transcoder dropped backslashes, nulls, and everything after the first
+   * object's chunk.
+   */
+  @ParameterizedTest
+  @EnumSource
+  void jsonThatTheTranscoderWouldChangeIsRejected(HttpClient.Version version, LocalCluster cluster)
+      throws IOException, InterruptedException {
+    String valid =
+        "{\"subject\": \"envoy.chunks.%s\", \"body\": \"\\/\\u002B8\\u003d\", \"headers\": {\"n\": \"\\\"\\u00e4\"}, \"append\": null} "
+            .formatted(version);
+    Map<String, String> invalid =
+        Map.of(
+            "{\"messages\": [{\"headers\": {\"a\": \"C:\\dir\"}}]}",
+            "invalid escape",
+            "{\"messages\": [{\"headers\": {\"a\": null}}]}",
+            "is null",
+            "{\"messages\": [null, {}]}",
+            "is null",
+            "{\"messages\": [{\"body\": [\"a b\"]}]}",
+            "must be a string",
+            "{\"messages\": [" + valid + "]}\n" + valid,
+            "continues after its first object");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+
+      for (var request : invalid.entrySet()) {
+        assertError(
+            post(
+                http,
+                json(envoy, "PublishBatch", "")
+                    .version(version)
+                    .POST(byteByByte(request.getKey()))),
+            400,
+            3,
+            request.getValue());
+      }
+      assertThat(
+              post(http, json(envoy, "Publish", "").version(version).POST(byteByByte(valid)))
+                  .body())
+          .isEqualTo("{\"id\":\"1\"}");
+    }
+  }
+
+  /** Regression test: the node's early headers made Envoy break the connection instead. */
+  @Test
+  void jsonStreamReportsAnInvalidFirstFrameThatArrivesSlowly(LocalCluster cluster)
+      throws IOException, InterruptedException {
+    String frames = "[{\"messages\": [{\"subject\": \"envoy.slow\", \"body\": \"%s\"}]}]";
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+      HttpRequest.Builder stream = json(envoy, "PublishStream", "");
+
+      var accepted = post(http, stream.POST(byteByByte(frames.formatted("aGk="))));
+      var rejected = post(http, stream.POST(byteByByte(frames.formatted("hello world"))));
+
+      assertThat(accepted.body()).contains("\"id\":\"1\"");
+      assertError(rejected, 400, 3, "is not Base64");
+    }
+  }
+
+  private static HttpRequest.BodyPublisher byteByByte(String text) {
+    var bytes =
+        BodyPublishers.ofInputStream(
+            () ->
+                new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)) {
+                  @Override
+                  public synchronized int read(byte[] buffer, int offset, int length) {
+                    LockSupport.parkNanos(2_000_000); // so that Envoy receives separate chunks
+                    return super.read(buffer, offset, 1);
+                  }
+                });
+    return BodyPublishers.fromPublisher(bytes, text.length());
+  }
+
+  /** Regression test: the errors of Envoy itself were plain text. */
+  @Test
+  void jsonErrorsOfEnvoyHaveTheFormOfAStatus(LocalCluster cluster)
+      throws IOException, InterruptedException {
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
+      HttpClient http = browser(envoy);
+
+      assertError(
+          post(http, json(envoy, "Publish", "{\"subject\": \"a\"")), 400, 3, "MALFORMED_REQUEST");
+      assertError(
+          post(http, json(envoy, "Publish", "{\"headers\": {\"a\": 1}}")),
+          400,
+          3,
+          "MALFORMED_REQUEST");
+      assertError(post(http, json(envoy, "Publish", "{\"data\": 1}")), 400, 3, "MALFORMED_REQUEST");
+      assertError(post(http, json(envoy, "Subscribe", "{}")), 400, 3, "SUBJECT_INVALID");
+      assertError(
+          post(http, json(envoy, "Publish", "{}").setHeader("content-type", "text/plain")),
+          415,
+          3,
+          "MALFORMED_REQUEST");
+      assertError(
+          post(http, json(envoy, "Consume", "[{\"worker\": {\"group\": \"absent\"}}]")),
+          404,
+          5,
+          "GROUP_NOT_FOUND");
+      assertError(post(http, json(envoy, "Invent", "{}")), 404, 12, "no such method");
+    }
+    // This error arises after the request has been transcoded.
+    Map<String, String> overloaded = Map.of("max_requests: 100000", "max_requests: 0");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, overloaded)) {
+      assertError(post(browser(envoy), json(envoy, "Publish", "{}")), 503, 14, "message");
+    }
+  }
+
+  private static void assertError(
+      HttpResponse<String> response, int status, int code, String text) {
+    assertThat(response.statusCode()).as(response.body()).isEqualTo(status);
+    assertThat(response.headers().firstValue("content-type")).contains("application/json");
+    assertThat(Yaml.parse(response.body()).at("code").text()).isEqualTo("" + code);
+    assertThat(response.body()).contains(text);
   }
 
   @Test

@@ -41,6 +41,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.AccessibilityCheck;
 import org.raftbroker.systemtests.support.Browser;
+import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
@@ -327,6 +328,28 @@ class ConsoleTest {
   }
 
   @Test
+  void trafficPageAndBrokerctlNameTheBusiestSubjectOfAllNodes() throws Exception {
+    for (int n = 1; n <= 3; n++) {
+      for (int i = 0; i < 4; i++) {
+        cluster.client(n).publish("console.hot", "x".repeat(1 << 20));
+      }
+    }
+    for (int i = 0; i < 6; i++) {
+      cluster.client(1).publish("console.local", "x".repeat(1 << 20));
+    }
+
+    open(1, "/traffic");
+    await(
+        "it is shown",
+        () -> text().matches("(?s).*console\\.hot.*console\\.local.*127\\.0\\.0\\.1.*"));
+    screenshot("traffic");
+    assertThat(
+            Shell.run("bin/brokerctl top --server 127.0.0.1:" + cluster.node(1).place().grpcPort()))
+        .containsSubsequence(
+            "SUBJECT", "console.hot", "console.local", "CLIENT", "127.0.0.1", "THROTTLED CLIENT");
+  }
+
+  @Test
   void managesAGroupAndItsDeadLetters() throws Exception {
     cluster.client(1).publish("console.invoices", "<b>first</b>");
     cluster.client(1).publish("console.invoices", "second");
@@ -448,7 +471,8 @@ class ConsoleTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/", "/subjects", "/subject/orders.001", "/subscriptions", "/groups"})
+  @ValueSource(
+      strings = {"/", "/subjects", "/subject/orders.001", "/subscriptions", "/groups", "/traffic"})
   void pagesAreCompleteAndAccessibleOnAPhone(String page) {
     browser.screen(360, 740, true);
     for (String scheme : List.of("light", "dark")) {

@@ -88,6 +88,32 @@ class MonitoringFilesTest {
             });
   }
 
+  @ParameterizedTest
+  @MethodSource("alerts")
+  void everyMetricBehindAnAlertHasAPanel(Rule alert) {
+    Set<String> shown =
+        dashboards()
+            .flatMap(dashboard -> dashboard.panels().stream())
+            .flatMap(panel -> panel.expressions().stream())
+            .flatMap(MonitoringFilesTest::metricsOf)
+            .collect(Collectors.toSet());
+
+    assertThat(shown).containsAll(metricsOf(alert.expression()).toList());
+  }
+
+  /** Returns the metrics that an expression uses, also through recording rules. */
+  private static Stream<String> metricsOf(String expression) {
+    return new Expression(expression)
+        .matchedLabelsByMetric().keySet().stream()
+            .flatMap(
+                name ->
+                    name.contains(":")
+                        ? records()
+                            .filter(rule -> rule.name().equals(name))
+                            .flatMap(rule -> metricsOf(rule.expression()))
+                        : Stream.of(name));
+  }
+
   @Test
   void dashboardsHaveUniqueIdentifiers() {
     assertThat(Dashboard.all()).hasSizeGreaterThan(3);

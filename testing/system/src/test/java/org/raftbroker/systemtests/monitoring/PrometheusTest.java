@@ -64,10 +64,15 @@ class PrometheusTest {
 
   /**
    * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
-   * errors and no archive.
+   * errors, archive, backup or certificates.
    */
   private static final Set<String> EMPTY_WHEN_HEALTHY =
-      Set.of("Cluster-side rejections", "INTERNAL", "Applied, not archived");
+      Set.of(
+          "Cluster-side rejections",
+          "INTERNAL",
+          "Applied, not archived",
+          "Backup age",
+          "Certificate validity");
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;

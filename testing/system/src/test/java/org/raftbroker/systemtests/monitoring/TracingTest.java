@@ -8,12 +8,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,6 +30,8 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
+import org.raftbroker.systemtests.support.Rejection;
+import org.raftbroker.systemtests.support.Repository;
 
 /** Tests trace context propagation, using a collector that receives the nodes' spans. */
 @Tag("system")
@@ -70,10 +74,10 @@ class TracingTest {
       MessageResponse followed = messages.next();
       assertThat(followed.getHeadersMap()).containsEntry("traceparent", context(FOLLOWED, "01"));
 
-      await(FOLLOWED, "publish traced", "n1");
-      await(FOLLOWED, "commit traced", "n1");
-      await(FOLLOWED, "deliver traced", "n2");
-      await(IN_A_BATCH, "publish batched", "n1");
+      await(FOLLOWED, name("publish"), "n1");
+      await(FOLLOWED, name("commit"), "n1");
+      await(FOLLOWED, name("deliver"), "n2");
+      await(IN_A_BATCH, name("publish"), "n1");
       try (var client = BrokerClient.connect("127.0.0.1:" + cluster.node(2).place().grpcPort())) {
         for (String group : List.of("streaming", "pulling")) {
           client
@@ -83,10 +87,24 @@ class TracingTest {
         }
         client.consume("streaming", delivery -> {});
         assertThat(client.receive("pulling", 1, TIMEOUT)).hasSize(1);
-        for (String text : List.of("deliver batched", "streaming", "pulling", "delivery.attempt")) {
+        for (String text : List.of(name("deliver"), "streaming", "pulling", "delivery.attempt")) {
           await(IN_A_BATCH, text, "n2");
         }
       }
+      var append = message("", "", FOLLOWED, "01").toBuilder().clearHeaders().setExpectedLastId(99);
+      for (int i = 0; i < 2; i++) {
+        append
+            .getAppendBuilder()
+            .setSubject("traced")
+            .addMessagesBuilder()
+            .putHeaders("traceparent", context(FOLLOWED, "01"));
+      }
+      assertThat(
+              Rejection.of(() -> cluster.client(1).broker(TIMEOUT).publish(append.build()))
+                  .reason())
+          .isEqualTo("UNEXPECTED_LAST_ID");
+      await(FOLLOWED, "UNEXPECTED_LAST_ID", "n1");
+      assertThat(String.join("", received)).contains(documentedAttributes());
       // The unsampled message was published earlier, so its spans would have arrived by now.
       assertThat(received).noneMatch(request -> request.contains(bytes(NOT_SAMPLED)));
 
@@ -153,6 +171,19 @@ class TracingTest {
                                 && request.contains(name)
                                 && request.contains(
                                     "service.instance.id\u0012\u0004\n\u0002" + node)));
+  }
+
+  /** Returns the encoded name field of a span. */
+  private static String name(String name) {
+    return "*" + (char) name.length() + name;
+  }
+
+  private static List<String> documentedAttributes() throws IOException {
+    return Pattern.compile("(?m)^\\| `(\\w+\\.[\\w.]+)` ")
+        .matcher(Files.readString(Repository.ROOT.resolve("docs/guides/tracing.md")))
+        .results()
+        .map(row -> row.group(1))
+        .toList();
   }
 
   private static String bytes(String hex) {

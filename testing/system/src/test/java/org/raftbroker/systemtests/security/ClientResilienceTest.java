@@ -172,7 +172,10 @@ class ClientResilienceTest {
   /** Regression test: each rejection of the frozen node's shard sent the clients to that node. */
   @Test
   void clientsDoNotLeaveAStoringNodeForAFrozenNode() throws Exception {
-    List<ClientDriver> clients = connect(startAll(), viaProxy() + "," + cluster.address(failing));
+    List<ClientDriver> clients = connect(startAll(), viaProxy());
+    // A cold process can be so slow to connect that it rightly moves on to the second address.
+    assertOutcome(clients, subjectOn(HEALTHY_SHARD), 0, "stored");
+    connect(clients, viaProxy() + "," + cluster.address(failing));
     String served = subjectOn(HEALTHY_SHARD);
     String unserved = subjectOn(FAILING_SHARD);
     AtomicInteger sent = new AtomicInteger();

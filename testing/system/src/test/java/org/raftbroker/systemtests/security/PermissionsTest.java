@@ -108,9 +108,8 @@ class PermissionsTest {
         .containsPattern("key:billing +publish,fetch +billing");
     assertThat(cluster.administer("tenants list")).containsPattern("billing.> +0 +0 +1048576");
     assertThat(cluster.nodes.node(1).log())
-        .containsPattern(
-            "principal=node:n1 method=ChangeAccess outcome=OK .*create_key.*billing.*REDACTED")
-        .doesNotContain(key);
+        .containsPattern("principal=node:n1 method=ChangeAccess outcome=OK .*create_key.*billing")
+        .doesNotContain(key, "sha256");
   }
 
   @Test

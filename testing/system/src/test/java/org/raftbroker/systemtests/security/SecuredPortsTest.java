@@ -189,7 +189,12 @@ class SecuredPortsTest {
                     AdminGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
-        .allMatch(method -> outcome(outsider, method) == Status.Code.UNAUTHENTICATED);
+        .allMatch(
+            method ->
+                outcome(outsider, method)
+                    == (method == HealthGrpc.getWatchMethod()
+                        ? Status.Code.UNIMPLEMENTED
+                        : Status.Code.UNAUTHENTICATED));
     assertThat(
             Stream.of(PeerGrpc.getServiceDescriptor(), ClusterGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))

@@ -44,6 +44,9 @@ import org.awaitility.Awaitility;
  *                                       next only if it blocks. Returns the last append's result.
  * read SUBJECT FROM_ID                  Reads to the end and returns the IDs; FROM_ID 0 means the
  *                                       earliest message.
+ * skim SUBJECT                          Reads from ID 1, skipping removed messages. Returns the IDs,
+ *                                       then "end" and the last ID.
+ * head SUBJECT                          Returns the last message's ID, even if it is gone.
  * last SUBJECT                          Returns the last message's ID and body, or "none".
  * subscribe SUBJECT FROM_ID             Subscribes in the background; FROM_ID 0 means new messages
  *                                       only. Prints "received", "progress", "caught-up" and "ended"

@@ -1,4 +1,0 @@
-@NullMarked
-package org.raftbroker.testlauncher;
-
-import org.jspecify.annotations.NullMarked;

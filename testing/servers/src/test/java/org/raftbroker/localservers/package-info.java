@@ -1,4 +1,0 @@
-@NullMarked
-package org.raftbroker.localservers;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package org.raftbroker.testservers;
-
-import org.jspecify.annotations.NullMarked;
