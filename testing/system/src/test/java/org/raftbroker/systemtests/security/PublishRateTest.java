@@ -24,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.IntToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -67,6 +68,9 @@ class PublishRateTest {
 
   /** The messages before the measurement, which include the burst. */
   private static final int UNMEASURED = 5 * LIMIT;
+
+  /** The messages of one of the five measurements. */
+  private static final int WINDOW = 3 * LIMIT;
 
   /** Half of the time for which a library's last message waits. */
   private static final Duration LIBRARY_TIMEOUT = Duration.ofSeconds(10);
@@ -255,7 +259,7 @@ class PublishRateTest {
       assertThat(driver.printed("event"))
           .as("failed attempts of " + language)
           .noneMatch(event -> event.endsWith("false"));
-      return rate(publishedAtMillis(app, MESSAGES) - publishedAtMillis(app, UNMEASURED));
+      return medianRate(id -> publishedAtMillis(app, id));
     };
   }
 
@@ -280,7 +284,7 @@ class PublishRateTest {
       for (Future<Boolean> connection : threads.invokeAll(connections)) {
         connection.get();
       }
-      return rate(millis.get(MESSAGES - 1) - millis.get(UNMEASURED - 1));
+      return medianRate(number -> millis.get(number - 1));
     };
   }
 
@@ -365,7 +369,19 @@ class PublishRateTest {
         .getPublishedAtMillis();
   }
 
-  private static double rate(long millis) {
-    return (MESSAGES - UNMEASURED) * 1000.0 / millis;
+  /**
+   * Returns the median rate of consecutive windows, given the time of the n-th message.
+   *
+   * <p>The mean would depend on the host. If it stalls for over a second, waiting publishers lose
+   * tokens, and a sidecar turns to another node, whose bucket allows another burst.
+   */
+  private static double medianRate(IntToLongFunction millisOf) {
+    double[] rates =
+        IntStream.iterate(UNMEASURED, start -> start < MESSAGES, start -> start + WINDOW)
+            .mapToLong(start -> millisOf.applyAsLong(start + WINDOW) - millisOf.applyAsLong(start))
+            .mapToDouble(millis -> WINDOW * 1000.0 / millis)
+            .sorted()
+            .toArray();
+    return rates[rates.length / 2];
   }
 }
