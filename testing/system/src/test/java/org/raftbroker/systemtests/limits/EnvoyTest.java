@@ -806,6 +806,7 @@ class EnvoyTest {
 
       assertThat(accepted.body()).contains("\"id\":\"1\"");
       assertError(rejected, 400, 3, "is not Base64");
+      assertThat(post(http, json(envoy, "PublishStream", "[]")).statusCode()).isEqualTo(200);
     }
   }
 
