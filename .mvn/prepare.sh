@@ -8,23 +8,21 @@ require_toolchain() {
     problem="there is no mvn in PATH"
   elif ! versions=$(cd / && mvn --batch-mode --version 2>&1); then # Java 8 would reject .mvn/jvm.config
     problem="mvn does not start: $versions"
-  elif [[ $versions =~ Apache\ Maven\ (3\.([0-7]\.[0-9]+|8\.[0-6]))[^0-9] ]]; then
+  elif [[ $versions =~ Apache\ Maven\ (3\.[0-9]\.[0-9]+) ]]; then
     problem="Maven is version ${BASH_REMATCH[1]}"
-  elif [[ $versions =~ Java\ version:\ (([0-9]+)[0-9.]*) && ${BASH_REMATCH[2]} -lt 17 ]]; then
+  elif [[ $versions =~ Java\ version:\ (([0-9]+)[0-9.]*) && ${BASH_REMATCH[2]} -lt 25 ]]; then
     problem="Maven uses Java ${BASH_REMATCH[1]}; JAVA_HOME selects another JDK"
   elif [[ $versions =~ runtime:\ ([^[:cntrl:]]+) && ! -x ${BASH_REMATCH[1]}/bin/javac ]]; then
     problem="${BASH_REMATCH[1]} is a Java runtime without a compiler"
-  elif ! [[ $("${JAVA_HOME:+$JAVA_HOME/bin/}java" -version 2>&1) =~ version\ .([0-9]+) && ${BASH_REMATCH[1]} -ge 17 ]]; then
-    problem="Maven has its own JDK, but the nodes need Java 17 or later in PATH or JAVA_HOME" # as with Homebrew
+  elif ! [[ $("${JAVA_HOME:+$JAVA_HOME/bin/}java" -version 2>&1) =~ version\ .([0-9]+) && ${BASH_REMATCH[1]} -ge 25 ]]; then
+    problem="Maven has its own JDK, but the nodes need Java 25 or later in PATH or JAVA_HOME" # as with Homebrew
   fi
   [ -n "$problem" ] || return 0
   cat >&2 <<TEXT
 ${0##*/}: $problem
-Install JDK 17 or later and Maven 3.8.7 or later:
-  macOS                    brew install --cask temurin@25 && brew install maven
-  Debian 12, Ubuntu 24.04  sudo apt-get install default-jdk-headless maven
-  Fedora                   sudo dnf install java-devel maven
-  without root             sdk install java && sdk install maven   (https://sdkman.io)
+Install JDK 25 or later and Maven 3.10 or later:
+  macOS  brew install --cask temurin@25 && brew install maven
+  Linux  sdk install java && sdk install maven   (https://sdkman.io)
 TEXT
   exit 2
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Shared launcher code. Each launcher sets home, program and module, then sources this file, which sets:
 #
-#   java, version, major   the Java to use, such as /usr/bin/java, 17.0.15 and 17
+#   java, version, major   the Java to use, such as /usr/bin/java, 25.0.3 and 25
 #   lib                    the directory of the program's jars, in a release or in a working copy
 #   archive                where the loaded classes of the program are saved, without the file's extension
 # shellcheck disable=SC2034,SC2154 # the launchers set and use the variables
@@ -30,9 +30,9 @@ esac
 
 if [ -n "${JAVA_HOME:-}" ]; then
   java=$JAVA_HOME/bin/java
-  [ -x "$java" ] || fail "JAVA_HOME is $JAVA_HOME, which has no bin/java; set it to Java 17 or newer"
+  [ -x "$java" ] || fail "JAVA_HOME is $JAVA_HOME, which has no bin/java; set it to Java 25 or newer"
 else
-  java=$(command -v java) || fail "no java in PATH; install Java 17 or newer, or set JAVA_HOME"
+  java=$(command -v java) || fail "no java in PATH; install Java 25 or newer, or set JAVA_HOME"
 fi
 
 # Read the version from the JVM's release file. Starting a JVM to ask for it would take a tenth of a second.
@@ -44,8 +44,8 @@ else
   version=$("$java" -version 2>&1 | sed -n 's/.* version "\([^"]*\)".*/\1/p') || true
 fi
 major=${version%%[!0-9]*}
-[ -n "$major" ] || fail "cannot determine the version of $java; set JAVA_HOME to Java 17 or newer"
-[ "$major" -ge 17 ] || fail "$java is version $version, but Java 17 or newer is needed; set JAVA_HOME"
+[ -n "$major" ] || fail "cannot determine the version of $java; set JAVA_HOME to Java 25 or newer"
+[ "$major" -ge 25 ] || fail "$java is version $version, but Java 25 or newer is needed; set JAVA_HOME"
 
 lib=$home/lib/$program
 [ -d "$lib" ] || lib=$home/$module/target/lib

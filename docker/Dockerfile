@@ -5,7 +5,7 @@
 #
 # docs/getting-started/installation.md describes what a container needs.
 
-FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /src
 COPY pom.xml ./
 COPY .mvn/ .mvn/

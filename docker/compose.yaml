@@ -159,7 +159,7 @@ services:
 
   envoy:
     profiles: [envoy]
-    image: docker.io/envoyproxy/envoy:v1.40.0
+    image: docker.io/envoyproxy/envoy:v1.40.2
     depends_on:
       envoy-files: {condition: service_healthy}
     user: "101:101"

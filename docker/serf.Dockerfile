@@ -2,7 +2,7 @@
 #
 #   docker build -f docker/serf.Dockerfile -t raftbroker-serf:0.11.0 docker
 
-FROM docker.io/library/golang:1.26 AS build
+FROM docker.io/library/golang:1.27 AS build
 RUN CGO_ENABLED=0 GOBIN=/out go install github.com/hashicorp/serf/cmd/serf@v0.11.0
 
 FROM scratch

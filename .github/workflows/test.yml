@@ -19,24 +19,20 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { os: ubuntu-24.04, java: "17" }
-          - { os: ubuntu-24.04-arm, java: "21" }
-          - { os: ubuntu-24.04, java: "25" }
-          - { os: macos-15, java: "25" }
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: ${{ matrix.java }}
+          java-version: "25"
           cache: maven
       - run: ./quickstart --detach --storage shared && ./quickstart --clean
       - run: ./test
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.os }}-jdk-${{ matrix.java }}
+          name: logs-${{ matrix.os }}
           path: .test
           include-hidden-files: true
 

@@ -71,8 +71,7 @@ func outdated(method, release string) error {
 
 // ReasonOf returns the [Error.Reason] of an error; empty if it has none.
 func ReasonOf(err error) string {
-	var failure *Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*Error](err); ok {
 		return failure.Reason
 	}
 	return ""

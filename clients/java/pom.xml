@@ -15,6 +15,7 @@
   <properties>
     <!-- The oldest runtime that clients may use. Code that it generates also runs on 4.28 and newer; the reverse is not true. -->
     <protobuf.version>${protobuf.oldest.version}</protobuf.version>
+    <common-protos.version>${common-protos.oldest.version}</common-protos.version>
   </properties>
 
   <dependencies>
@@ -93,7 +94,7 @@
           <plugin>
             <groupId>com.github.siom79.japicmp</groupId>
             <artifactId>japicmp-maven-plugin</artifactId>
-            <version>0.27.0</version>
+            <version>1.1.0</version>
             <executions>
               <execution>
                 <goals>

@@ -14,9 +14,10 @@
 
   <properties>
     <protobuf.version>${protobuf.oldest.version}</protobuf.version>
-    <!-- The oldest versions that are supported. Applications bring their own. -->
-    <spring-boot.version>4.0.11</spring-boot.version>
-    <spring.version>7.0.12</spring.version>
+    <common-protos.version>${common-protos.oldest.version}</common-protos.version>
+    <!-- Applications bring their own. -->
+    <spring-boot.version>4.2.1</spring-boot.version>
+    <spring.version>7.1.1</spring.version>
   </properties>
 
   <dependencies>

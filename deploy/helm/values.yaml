@@ -90,7 +90,7 @@ zoneLookup: true
 # Without it, clients connect to port 9091.
 envoy:
   enabled: true
-  image: docker.io/envoyproxy/envoy:distroless-v1.40.0
+  image: docker.io/envoyproxy/envoy:distroless-v1.40.2
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 256Mi}

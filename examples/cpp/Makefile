@@ -2,7 +2,7 @@
 API := ../api
 PROTOS := raftbroker/broker google/rpc/status google/rpc/error_details
 STUBS := $(PROTOS:%=$(API)/%.pb.o) $(API)/raftbroker/broker.grpc.pb.o
-CXXFLAGS += -std=c++17 -I$(API) $(shell pkg-config --cflags grpc++ protobuf)
+CXXFLAGS += -std=c++23 -I$(API) $(shell pkg-config --cflags grpc++ protobuf)
 LDLIBS += $(shell pkg-config --libs grpc++ protobuf)
 
 all: publisher worker

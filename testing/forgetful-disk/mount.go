@@ -24,20 +24,18 @@ func (d *disk) mount(directory string) (*mount, error) {
 	m := &mount{disk: d, directory: directory, powerOff: d.powerOff, ended: make(chan struct{})}
 	forever := 365 * 24 * time.Hour // the kernel may cache everything: all changes go through it
 	_, err := fs.Mount(directory, &inode{mount: m, node: d.root}, &fs.Options{
-		EntryTimeout:    &forever,
-		AttrTimeout:     &forever,
-		NegativeTimeout: &forever,
-		NullPermissions: true,
-		RootStableAttr:  &fs.StableAttr{Ino: d.root.ino},
-		MountOptions: fuse.MountOptions{
-			FsName:                   "forgetful-disk",
-			Name:                     "forgetful-disk",
-			MaxWrite:                 1 << 20,
-			DirectMountStrict:        true,
-			AllowOther:               true, // a node may run with its own group ID
-			DisableXAttrs:            true,
-			ExplicitDataCacheControl: true,
-		},
+		EntryTimeout:             &forever,
+		AttrTimeout:              &forever,
+		NegativeTimeout:          &forever,
+		NullPermissions:          true,
+		RootStableAttr:           &fs.StableAttr{Ino: d.root.ino},
+		FsName:                   "forgetful-disk",
+		Name:                     "forgetful-disk",
+		MaxWrite:                 1 << 20,
+		DirectMountStrict:        true,
+		AllowOther:               true, // a node may run with its own group ID
+		DisableXAttrs:            true,
+		ExplicitDataCacheControl: true,
 	})
 	return m, err
 }

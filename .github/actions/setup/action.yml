@@ -6,7 +6,7 @@ runs:
     - uses: actions/setup-java@v5
       with:
         distribution: temurin
-        java-version: "17"
+        java-version: "25"
         cache: maven
     - uses: actions/setup-go@v6
       with:
@@ -14,10 +14,10 @@ runs:
         cache-dependency-path: clients/go/go.sum
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.11"
+        python-version: "3.15"
     - uses: actions/setup-node@v5
       with:
-        node-version: "22"
+        node-version: "26"
     - uses: mamba-org/setup-micromamba@v2
     - shell: bash
       run: sudo --preserve-env env "PATH=$PATH" HOME=/root testing/install-tools

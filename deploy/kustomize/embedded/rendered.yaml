@@ -239,7 +239,7 @@ spec:
         - --reject-unknown-dynamic-fields
         command:
         - envoy
-        image: docker.io/envoyproxy/envoy:distroless-v1.40.0
+        image: docker.io/envoyproxy/envoy:distroless-v1.40.2
         imagePullPolicy: IfNotPresent
         name: envoy
         ports:

@@ -18,10 +18,8 @@ import org.jspecify.annotations.Nullable;
 public record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean interactive) {
   private static final int OUTPUT_BUFFER_BYTES = 64 * 1024;
 
-  // Returns the terminal for this process's standard streams. It is interactive if {@code
-  // System.console()} is not null. This check also works on Java 22 and later, because
-  // bin/brokerctl selects the console implementation.
-  @SuppressWarnings("SystemConsoleNull")
+  /** Returns the terminal for this process's standard streams. */
+  @SuppressWarnings("SystemConsoleNull") // only Java 22 to 24 have a console without a terminal
   public static Terminal ofProcess() {
     return new Terminal(
         new FileInputStream(FileDescriptor.in),

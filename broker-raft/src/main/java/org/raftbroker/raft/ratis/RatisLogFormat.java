@@ -6,7 +6,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import org.apache.ratis.io.CorruptedFileException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.raft.backup.BackupSource.EncodedEntry;
 import org.raftbroker.raft.command.CommandCodec;
@@ -54,10 +57,7 @@ public final class RatisLogFormat implements LogFormat {
         DiskReport.Replica.newBuilder().setShard(shard).setIndex(-1).addAllVoters(firstVoters);
     SnapshotDirectory.latestEntry(directory.resolve("sm"))
         .ifPresent(last -> replica.setTerm(last.getTerm()).setIndex(last.getIndex()));
-    Path appliedVoters = directory.resolve("current").resolve("raft-meta.conf");
-    if (Files.exists(appliedVoters)) {
-      setVoters(replica, LogEntryProto.parseFrom(Files.readAllBytes(appliedVoters)));
-    }
+    appliedVoters(directory).ifPresent(entry -> setVoters(replica, entry));
     List<LogFiles.Segment> segments = new LogFiles(directory).segments();
     for (LogFiles.Segment segment :
         segments.subList(Math.max(0, segments.size() - SCANNED_SEGMENTS), segments.size())) {
@@ -72,6 +72,27 @@ public final class RatisLogFormat implements LogFormat {
       }
     }
     return replica;
+  }
+
+  /**
+   * Returns the last applied membership change, if any.
+   *
+   * @throws CorruptedFileException if its file is corrupt
+   */
+  static Optional<LogEntryProto> appliedVoters(Path directory) throws IOException {
+    Path file = directory.resolve("current").resolve("raft-meta.conf");
+    if (!Files.exists(file)) {
+      return Optional.empty();
+    }
+    try {
+      LogEntryProto entry = LogEntryProto.parseFrom(Files.readAllBytes(file));
+      if (!entry.hasConfigurationEntry()) {
+        throw new CorruptedFileException(file.toFile(), "it lists no voters");
+      }
+      return Optional.of(entry);
+    } catch (InvalidProtocolBufferException e) {
+      throw new CorruptedFileException(file.toFile(), e.toString());
+    }
   }
 
   private static void setVoters(DiskReport.Replica.Builder replica, LogEntryProto entry) {

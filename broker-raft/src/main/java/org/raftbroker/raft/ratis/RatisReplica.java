@@ -118,6 +118,10 @@ final class RatisReplica extends ManagedReplica {
     // Delete Ratis' lock file, because after a failed start Ratis holds the lock until the process
     // exits. This is safe, because the data directory's lock excludes other processes.
     Files.deleteIfExists(logDirectory.resolve("in_use.lock"));
+    // The node has its own record of the initial voters. Ratis would fail on a corrupt copy.
+    Files.deleteIfExists(logDirectory.resolve("current").resolve("raft-meta.bootstrap"));
+    // Ratis fails on corrupt voters too, but does not report the failure as corruption.
+    RatisLogFormat.appliedVoters(logDirectory);
     group.add(calls.peers(initialVoters));
     logger.atInfo().addKeyValue("shard", number()).log("replica started");
     // Fsync the log directories, because Ratis does not.

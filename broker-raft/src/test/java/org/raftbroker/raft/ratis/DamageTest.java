@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.consensus.RaftConfig;
 import org.raftbroker.raft.consensus.ReplicaStatus;
@@ -60,16 +62,44 @@ class DamageTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"", "garbage"})
+  void rebuildsReplicaWhoseVotersAreCorrupt(String content) throws Exception {
+    damageIsHealed(data -> overwrite(data, "raft-meta.conf", content));
+  }
+
+  @Test
+  void ignoresCorruptCopyOfInitialVoters() throws Exception {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, NO_SNAPSHOTS)) {
+      long id = cluster.node("n1").publish(ORDERS, "before").id(0);
+      cluster.awaitSameHead(ORDERS, id);
+      cluster.stop("n3");
+      // Ratis reads the initial voters only until it has applied a membership.
+      for (Path group : children(directory.resolve("n3/raft"))) {
+        Files.delete(group.resolve("current").resolve("raft-meta.conf"));
+      }
+      overwrite(directory.resolve("n3"), "raft-meta.bootstrap", "garbage");
+      cluster.start("n3");
+
+      assertThat(cluster.node("n3").shard(0).status().replica().problem()).isNull();
+      cluster.awaitSameHead(ORDERS, cluster.node("n1").publish(ORDERS, "after").id(0));
+    }
+  }
+
+  private static void overwrite(Path data, String metadataFile, String content) {
+    for (Path group : children(data.resolve("raft"))) {
+      write(group.resolve("current").resolve(metadataFile), content.getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
   @Test
   void restoresCorruptVoteFileFromTermRecord() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, NO_SNAPSHOTS)) {
       long id = cluster.node("n1").publish(ORDERS, "before").id(0);
       cluster.awaitSameHead(ORDERS, id);
       cluster.stop("n3");
-      for (Path group : children(directory.resolve("n3/raft"))) {
-        // Simulate a full disk, which can leave the Raft metadata file empty.
-        write(group.resolve("current").resolve("raft-meta"), new byte[0]);
-      }
+      // Simulate a full disk, which can leave the Raft metadata file empty.
+      overwrite(directory.resolve("n3"), "raft-meta", "");
       cluster.start("n3");
 
       assertThat(cluster.node("n3").shard(0).status().replica().problem()).isNull();
