@@ -166,12 +166,11 @@ final class Driver {
       if (Files.exists(Path.of(secrets, "token"))) {
         builder.token(() -> read(Path.of(secrets, "token")));
       }
-      builder.reloadingCredentials(
-          () ->
-              TlsChannelCredentials.newBuilder()
-                  .trustManager(new File(secrets, "ca.crt"))
-                  .keyManager(new File(secrets, "tls.crt"), new File(secrets, "tls.key"))
-                  .build());
+      builder.reloadingCredentials(() ->
+          TlsChannelCredentials.newBuilder()
+              .trustManager(new File(secrets, "ca.crt"))
+              .keyManager(new File(secrets, "tls.crt"), new File(secrets, "tls.key"))
+              .build());
     }
     client = builder.build();
     tracked = client.publisher();
@@ -180,16 +179,15 @@ final class Driver {
   private void track(String subject, String tag, int padding) throws InterruptedException {
     tracked
         .publish(subject, ByteString.copyFromUtf8(tag + " ".repeat(padding)))
-        .whenComplete(
-            (id, e) ->
-                say(
-                    "tracked",
-                    subject,
-                    tag,
-                    e == null
-                        ? "stored"
-                        : (((BrokerClientException) e).isOutage() ? "unknown " : "rejected ")
-                            + e.getMessage()));
+        .whenComplete((id, e) ->
+            say(
+                "tracked",
+                subject,
+                tag,
+                e == null
+                    ? "stored"
+                    : (((BrokerClientException) e).isOutage() ? "unknown " : "rejected ")
+                        + e.getMessage()));
   }
 
   private String stream(String subject, int count) throws InterruptedException {

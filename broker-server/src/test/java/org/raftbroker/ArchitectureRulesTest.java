@@ -90,23 +90,22 @@ final class ArchitectureRulesTest {
   @TestFactory
   Stream<DynamicTest> rejects() {
     return WRONG_BY_RULE.entrySet().stream()
-        .map(
-            entry ->
-                DynamicTest.dynamicTest(
-                    entry.getKey(),
-                    () -> {
-                      JavaClasses wrong = compiled(entry.getKey(), entry.getValue());
+        .map(entry ->
+            DynamicTest.dynamicTest(
+                entry.getKey(),
+                () -> {
+                  JavaClasses wrong = compiled(entry.getKey(), entry.getValue());
 
-                      List<String> violations =
-                          rule(entry.getKey())
-                              .allowEmptyShould(true)
-                              .evaluate(wrong)
-                              .getFailureReport()
-                              .getDetails();
+                  List<String> violations =
+                      rule(entry.getKey())
+                          .allowEmptyShould(true)
+                          .evaluate(wrong)
+                          .getFailureReport()
+                          .getDetails();
 
-                      assertThat(String.join("\n", violations))
-                          .contains(entry.getValue().stream().map(Wrong::className).toList());
-                    }));
+                  assertThat(String.join("\n", violations))
+                      .contains(entry.getValue().stream().map(Wrong::className).toList());
+                }));
   }
 
   @Test

@@ -79,14 +79,13 @@ final class ArchitectureTest {
   static final ArchRule librariesStayBehindTheirAdapters =
       CompositeArchRule.of(
           ADAPTER_BY_LIBRARY.entrySet().stream()
-              .map(
-                  each ->
-                      noClasses()
-                          .that()
-                          .resideOutsideOfPackages(ours(each.getValue()), ours("localservers"))
-                          .should()
-                          .dependOnClassesThat()
-                          .resideInAPackage(each.getKey()))
+              .map(each ->
+                  noClasses()
+                      .that()
+                      .resideOutsideOfPackages(ours(each.getValue()), ours("localservers"))
+                      .should()
+                      .dependOnClassesThat()
+                      .resideInAPackage(each.getKey()))
               .toList());
 
   @ArchTest

@@ -111,16 +111,14 @@ final class FanoutLoad implements Load {
     var unused =
         publisher
             .publish(subjects.name(0), body)
-            .whenComplete(
-                (id, failure) -> {
-                  if (id == null) {
-                    meter.failed(Clients.code(failure));
-                    caller.settled();
-                  } else {
-                    subjects.acknowledge(
-                        0, id, meter); // the message completes on delivery, not here
-                  }
-                });
+            .whenComplete((id, failure) -> {
+              if (id == null) {
+                meter.failed(Clients.code(failure));
+                caller.settled();
+              } else {
+                subjects.acknowledge(0, id, meter); // the message completes on delivery, not here
+              }
+            });
   }
 
   private ByteString stamped(long nanos, int publisher) {

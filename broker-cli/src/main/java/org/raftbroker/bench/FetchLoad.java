@@ -40,9 +40,8 @@ final class FetchLoad implements Load {
                 var unused =
                     client
                         .fetch(subjects.name(subject), id)
-                        .whenComplete(
-                            (message, failure) ->
-                                responded(caller, id, intended, message, failure));
+                        .whenComplete((message, failure) ->
+                            responded(caller, id, intended, message, failure));
               }));
     }
   }

@@ -88,13 +88,12 @@ public final class Meter {
    */
   public Interval nextInterval() {
     SortedMap<String, Long> failed = new TreeMap<>();
-    failures.forEach(
-        (code, count) -> {
-          long sum = count.sumThenReset();
-          if (sum > 0) {
-            failed.put(code, sum);
-          }
-        });
+    failures.forEach((code, count) -> {
+      long sum = count.sumThenReset();
+      if (sum > 0) {
+        failed.put(code, sum);
+      }
+    });
     return new Interval(done.sumThenReset(), micros.getIntervalHistogram(), failed);
   }
 

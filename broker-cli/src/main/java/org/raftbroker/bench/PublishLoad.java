@@ -80,15 +80,14 @@ public final class PublishLoad implements Load {
         sender
             .publishing
             .publish(subject, bodies.next())
-            .whenComplete(
-                (response, failure) -> {
-                  if (failure == null) {
-                    sender.meter.done(intendedNanos);
-                  } else {
-                    sender.meter.failed(failure);
-                  }
-                  caller.settled();
-                });
+            .whenComplete((response, failure) -> {
+              if (failure == null) {
+                sender.meter.done(intendedNanos);
+              } else {
+                sender.meter.failed(failure);
+              }
+              caller.settled();
+            });
   }
 
   static long share(long total, int parts, int part) {

@@ -158,11 +158,10 @@ public final class MemoryBroker implements AutoCloseable {
     synchronized (store) { // deliveries also hold this lock, and observers are not thread-safe
       List<StreamObserver<?>> ended = List.copyOf(openStreams);
       openStreams.clear();
-      ended.forEach(
-          stream ->
-              stream.onError(
-                  new Rejection(Status.Code.UNAVAILABLE, "SHUTTING_DOWN", "the node stops")
-                      .asException()));
+      ended.forEach(stream ->
+          stream.onError(
+              new Rejection(Status.Code.UNAVAILABLE, "SHUTTING_DOWN", "the node stops")
+                  .asException()));
     }
   }
 
@@ -217,11 +216,10 @@ public final class MemoryBroker implements AutoCloseable {
           case FROM_POSITION, START_NOT_SET -> store.head(request.getSubject()) + 1;
         };
     ((ServerCallStreamObserver<?>) response)
-        .setOnCancelHandler(
-            () -> {
-              openStreams.remove(response);
-              store.unsubscribe(request.getSubject(), sink);
-            });
+        .setOnCancelHandler(() -> {
+          openStreams.remove(response);
+          store.unsubscribe(request.getSubject(), sink);
+        });
     openStreams.add(response);
     try {
       store.subscribe(

@@ -95,13 +95,12 @@ public final class MemoryCluster {
     }
     ClusterDescription.Builder map =
         ClusterDescription.newBuilder().setVersion(version).setReplicas(REPLICAS).setPaused(paused);
-    stateById.forEach(
-        (id, state) ->
-            map.addMembers(
-                ClusterMember.newBuilder()
-                    .setId(id)
-                    .setGrpcAddress(addressById.get(id))
-                    .setState(state)));
+    stateById.forEach((id, state) ->
+        map.addMembers(
+            ClusterMember.newBuilder()
+                .setId(id)
+                .setGrpcAddress(addressById.get(id))
+                .setState(state)));
     for (int shard = 0; shard < placements.size(); shard++) {
       map.addShards(
           ShardPlacement.newBuilder().setShard(shard).addAllReplicas(placements.get(shard)));
@@ -120,15 +119,13 @@ public final class MemoryCluster {
   synchronized NodeDescription describeNode(String askedId) {
     NodeDescription.Builder node =
         NodeDescription.newBuilder().setCluster("local").setNodeId(askedId).setVersion("1.0");
-    addressById.forEach(
-        (id, address) -> {
-          boolean known =
-              stateById.containsKey(id) || configured.contains(id) || id.equals(askedId);
-          if (known && !unseen.contains(id)) {
-            node.addMembers(
-                Member.newBuilder().setId(id).setGrpcAddress(address).setHttpAddress("http:1"));
-          }
-        });
+    addressById.forEach((id, address) -> {
+      boolean known = stateById.containsKey(id) || configured.contains(id) || id.equals(askedId);
+      if (known && !unseen.contains(id)) {
+        node.addMembers(
+            Member.newBuilder().setId(id).setGrpcAddress(address).setHttpAddress("http:1"));
+      }
+    });
     for (int shard = 0; shard < roleByMember.size(); shard++) {
       Role role = roleByMember.get(shard).get(askedId);
       if (role != null) {
@@ -164,10 +161,9 @@ public final class MemoryCluster {
     }
     if (stateById
         .entrySet()
-        .removeIf(
-            member ->
-                member.getValue() == State.LEAVING
-                    && placements.stream().noneMatch(on -> on.contains(member.getKey())))) {
+        .removeIf(member ->
+            member.getValue() == State.LEAVING
+                && placements.stream().noneMatch(on -> on.contains(member.getKey())))) {
       version++;
       return;
     }

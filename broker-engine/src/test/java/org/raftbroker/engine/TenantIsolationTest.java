@@ -67,9 +67,8 @@ final class TenantIsolationTest {
     LeaderRouter leaders = new LeaderRouter("n1", leader.shards, dispatchers, leader, leader.timer);
     groups = new GroupService(leaders, leader);
     policies = new RetentionPolicies("n1", leader.shards, leaders::ask, leader.timer);
-    leader.listen(
-        changes ->
-            maxUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
+    leader.listen(changes ->
+        maxUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
   }
 
   @AfterEach

@@ -386,17 +386,16 @@ public final class TestShard
 
   /** Reports applied messages and installed snapshots to {@code delivery}. */
   public void deliverTo(ApplyListener delivery) {
-    listen(
-        changes -> {
-          if (pendingSnapshots.get() > 0) {
-            delivery.onSkippedAhead(shard.number());
-            return;
-          }
-          if (!changes.messages().isEmpty()) {
-            delivery.onApplied(shard.number(), changes.messages());
-          }
-          delivery.onChanged(shard.number(), changes);
-        });
+    listen(changes -> {
+      if (pendingSnapshots.get() > 0) {
+        delivery.onSkippedAhead(shard.number());
+        return;
+      }
+      if (!changes.messages().isEmpty()) {
+        delivery.onApplied(shard.number(), changes.messages());
+      }
+      delivery.onChanged(shard.number(), changes);
+    });
   }
 
   /** Registers a listener for the changes of each applied entry. */

@@ -43,11 +43,10 @@ public final class ContentHash {
     if (!message.headers().isEmpty()) {
       Map<String, String> headers = new TreeMap<>(message.headers());
       headers.keySet().removeAll(TRACE_HEADERS);
-      headers.forEach(
-          (name, value) -> {
-            add(ByteString.copyFromUtf8(name));
-            add(ByteString.copyFromUtf8(value));
-          });
+      headers.forEach((name, value) -> {
+        add(ByteString.copyFromUtf8(name));
+        add(ByteString.copyFromUtf8(value));
+      });
     }
   }
 

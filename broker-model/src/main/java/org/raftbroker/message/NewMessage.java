@@ -116,18 +116,17 @@ public record NewMessage(
         body,
         idempotency,
         others.stream()
-            .map(
-                next ->
-                    new NewMessage(
-                        subject,
-                        next.body,
-                        expirationSeconds,
-                        next.headers,
-                        null,
-                        ANY_HEAD,
-                        deliverAfterMillis,
-                        List.of(),
-                        Publisher.NONE))
+            .map(next ->
+                new NewMessage(
+                    subject,
+                    next.body,
+                    expirationSeconds,
+                    next.headers,
+                    null,
+                    ANY_HEAD,
+                    deliverAfterMillis,
+                    List.of(),
+                    Publisher.NONE))
             .toList());
   }
 

@@ -159,14 +159,13 @@ public final class Subject implements Comparable<Subject> {
     StringBuilder shown = new StringBuilder("\"");
     name.codePoints()
         .limit(64)
-        .forEach(
-            c -> {
-              if (isAllowed(c) || c == ' ') {
-                shown.appendCodePoint(c);
-              } else {
-                shown.append(String.format("\\u%04x", c));
-              }
-            });
+        .forEach(c -> {
+          if (isAllowed(c) || c == ' ') {
+            shown.appendCodePoint(c);
+          } else {
+            shown.append(String.format("\\u%04x", c));
+          }
+        });
     return shown.append(name.length() > 64 ? "…\"" : "\"").toString();
   }
 }

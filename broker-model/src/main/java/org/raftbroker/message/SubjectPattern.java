@@ -119,12 +119,11 @@ public final class SubjectPattern {
     List<String> separate = new ArrayList<>();
     prefixes
         .sorted(Comparator.comparing(prefix -> prefix.getBytes(UTF_8), Arrays::compareUnsigned))
-        .forEachOrdered(
-            prefix -> {
-              if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
-                separate.add(prefix);
-              }
-            });
+        .forEachOrdered(prefix -> {
+          if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
+            separate.add(prefix);
+          }
+        });
     return separate;
   }
 

@@ -122,14 +122,13 @@ public final class BackgroundTask {
   public <T> CompletableFuture<T> track(Supplier<CompletableFuture<T>> step) {
     return CompletableFuture.completedFuture(step)
         .thenCompose(Supplier::get)
-        .whenComplete(
-            (result, thrown) -> {
-              if (thrown == null) {
-                succeeded();
-              } else {
-                failed(thrown);
-              }
-            });
+        .whenComplete((result, thrown) -> {
+          if (thrown == null) {
+            succeeded();
+          } else {
+            failed(thrown);
+          }
+        });
   }
 
   private synchronized void succeeded() {

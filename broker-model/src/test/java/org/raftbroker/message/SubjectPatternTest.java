@@ -30,17 +30,15 @@ final class SubjectPatternTest {
       }
     }
 
-    matched.forEach(
-        (wide, ofWide) ->
-            matched.forEach(
-                (narrow, ofNarrow) -> {
-                  assertThat(SubjectPattern.of(wide).overlaps(SubjectPattern.of(narrow)))
-                      .as("%s overlaps %s", wide, narrow)
-                      .isEqualTo(!Collections.disjoint(ofWide, ofNarrow));
-                  assertThat(SubjectPattern.of(wide).covers(SubjectPattern.of(narrow)))
-                      .as("%s covers %s", wide, narrow)
-                      .isEqualTo(ofWide.containsAll(ofNarrow));
-                }));
+    matched.forEach((wide, ofWide) ->
+        matched.forEach((narrow, ofNarrow) -> {
+          assertThat(SubjectPattern.of(wide).overlaps(SubjectPattern.of(narrow)))
+              .as("%s overlaps %s", wide, narrow)
+              .isEqualTo(!Collections.disjoint(ofWide, ofNarrow));
+          assertThat(SubjectPattern.of(wide).covers(SubjectPattern.of(narrow)))
+              .as("%s covers %s", wide, narrow)
+              .isEqualTo(ofWide.containsAll(ofNarrow));
+        }));
   }
 
   private static List<String> upTo(int length, List<String> tokens) {

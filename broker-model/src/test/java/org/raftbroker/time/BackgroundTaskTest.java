@@ -84,10 +84,9 @@ final class BackgroundTaskTest {
   @Test
   void reportsAnErrorImmediatelyEvenIfOtherStepsSucceed() {
     for (int i = 0; i < 100; i++) {
-      task.run(
-          () -> {
-            throw new StackOverflowError();
-          });
+      task.run(() -> {
+        throw new StackOverflowError();
+      });
       task.run(() -> {});
     }
 
@@ -98,10 +97,9 @@ final class BackgroundTaskTest {
   @Test
   void reportsABugInAnAsynchronousStep() {
     assertThat(
-            task.track(
-                () -> {
-                  throw new NullPointerException();
-                }))
+            task.track(() -> {
+              throw new NullPointerException();
+            }))
         .isCompletedExceptionally();
 
     assertThat(logged).containsExactly(Level.ERROR);
@@ -132,10 +130,9 @@ final class BackgroundTaskTest {
   void reportsAnUncaughtExceptionInAForkedScheduler() {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);
         Scheduler fork = scheduler.fork("fork", 1)) {
-      fork.execute(
-          () -> {
-            throw new IllegalStateException("thrown by the test");
-          });
+      fork.execute(() -> {
+        throw new IllegalStateException("thrown by the test");
+      });
       fork.after(Duration.ZERO).join();
 
       assertThat(scheduler.tasks().problems()).hasSize(1);

@@ -55,9 +55,8 @@ final class NodeCertificatesTest {
         .hasMessageContaining("belongs to node n2, not to node n1");
     assertThatThrownBy(() -> start(node("n1").buildIssuedBy(SelfSigned.forLoopback())))
         .hasMessageContaining("signed by ca.crt");
-    assertThatThrownBy(
-            () ->
-                start(node("n1").notAfter(Instant.now().minusSeconds(60)).buildIssuedBy(authority)))
+    assertThatThrownBy(() ->
+            start(node("n1").notAfter(Instant.now().minusSeconds(60)).buildIssuedBy(authority)))
         .hasMessageContaining("NotAfter");
   }
 
@@ -66,10 +65,9 @@ final class NodeCertificatesTest {
     var check = (CertificateCheck) start(node("n1").buildIssuedBy(authority)).only("n2");
 
     check.checkServerTrusted(node("n2").buildIssuedBy(authority).getCertificatePath(), "EC");
-    assertThatThrownBy(
-            () ->
-                check.checkServerTrusted(
-                    node("n3").buildIssuedBy(authority).getCertificatePath(), "EC"))
+    assertThatThrownBy(() ->
+            check.checkServerTrusted(
+                node("n3").buildIssuedBy(authority).getCertificatePath(), "EC"))
         .hasMessageContaining("not to node n2");
   }
 

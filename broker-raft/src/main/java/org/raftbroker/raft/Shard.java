@@ -96,17 +96,16 @@ public interface Shard {
 
   default CompletableFuture<Long> reserve(Subject subject, int count) {
     return submit(Command.reserveIds(subject, count))
-        .thenApply(
-            lastId -> {
-              if (lastId == 0) {
-                throw new BrokerException(
-                    Reason.ARCHIVE_BACKLOG_FULL,
-                    String.format(
-                        "shard %s has reached the limit of %s unarchived IDs; retry later",
-                        number(), ArchiveState.MAX_BACKLOG_IDS));
-              }
-              return lastId;
-            });
+        .thenApply(lastId -> {
+          if (lastId == 0) {
+            throw new BrokerException(
+                Reason.ARCHIVE_BACKLOG_FULL,
+                String.format(
+                    "shard %s has reached the limit of %s unarchived IDs; retry later",
+                    number(), ArchiveState.MAX_BACKLOG_IDS));
+          }
+          return lastId;
+        });
   }
 
   default CompletableFuture<Long> create(Subject subject, SettingsChange settings) {

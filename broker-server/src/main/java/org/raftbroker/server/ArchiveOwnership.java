@@ -85,11 +85,10 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
         editor
             .change(map -> map.withArchiveId(archiveId))
             .orTimeout(CHANGE_SECONDS, TimeUnit.SECONDS)
-            .exceptionally(
-                failure -> {
-                  throw new ArchiveException(
-                      "temporarily unable to record the archive ID in the cluster map", failure);
-                }));
+            .exceptionally(failure -> {
+              throw new ArchiveException(
+                  "temporarily unable to record the archive ID in the cluster map", failure);
+            }));
     ArchiveException.join(archive.refresh());
   }
 }

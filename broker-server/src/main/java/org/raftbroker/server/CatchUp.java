@@ -49,13 +49,12 @@ final class CatchUp {
             shard
                 .reads()
                 .readBarrier()
-                .whenComplete(
-                    (done, failure) -> {
-                      if (failure == null && !lacksVote.test(shard) && !isFarBehind(shard)) {
-                        behind.remove(shard);
-                      }
-                      asking.remove(shard);
-                    });
+                .whenComplete((done, failure) -> {
+                  if (failure == null && !lacksVote.test(shard) && !isFarBehind(shard)) {
+                    behind.remove(shard);
+                  }
+                  asking.remove(shard);
+                });
       }
     }
   }

@@ -175,9 +175,8 @@ final class ControlPlane {
    */
   private boolean isOpening() {
     return ratis.shards().all().stream()
-        .anyMatch(
-            shard ->
-                shard.status().servesLocally() && shard.admission().awaitsArchiveInitialization());
+        .anyMatch(shard ->
+            shard.status().servesLocally() && shard.admission().awaitsArchiveInitialization());
   }
 
   /** Returns the map that a new cluster starts with. */
@@ -295,10 +294,9 @@ final class ControlPlane {
       public ClusterMap afterRecovery(ClusterMap map) {
         return RecoveryPlans.decode(ratis.restorePoint())
             .filter(plan -> !plan.getClusterId().isEmpty() && !plan.getClusterId().equals(map.id()))
-            .map(
-                plan ->
-                    RecoveryPlans.clusterMap(plan, ratis.shards().layout(), map.replicas())
-                        .inheriting(map))
+            .map(plan ->
+                RecoveryPlans.clusterMap(plan, ratis.shards().layout(), map.replicas())
+                    .inheriting(map))
             .orElse(map);
       }
 

@@ -84,15 +84,14 @@ record ForceNewCluster(NodeConfig config) {
         .filter(shard -> shard.status().servesLocally())
         .map(ReplicatedShard::reader)
         .max(Comparator.comparingLong(ShardReader::lastTimeMillis))
-        .ifPresent(
-            newest ->
-                report
-                    .getGroupsBuilder()
-                    .setTimeMillis(newest.lastTimeMillis())
-                    .addAllGroups(
-                        newest.groups("", Group.MAX_COUNT).stream()
-                            .map(group -> group.toProto().toByteString())
-                            .toList()));
+        .ifPresent(newest ->
+            report
+                .getGroupsBuilder()
+                .setTimeMillis(newest.lastTimeMillis())
+                .addAllGroups(
+                    newest.groups("", Group.MAX_COUNT).stream()
+                        .map(group -> group.toProto().toByteString())
+                        .toList()));
     return report.build();
   }
 

@@ -54,9 +54,8 @@ final class MembershipProvider {
             unseen,
             InstantSource.system(),
             sources);
-    map.watch(
-        known ->
-            membership.reportMapped(known.members().values().stream().map(Member::of).toList()));
+    map.watch(known ->
+        membership.reportMapped(known.members().values().stream().map(Member::of).toList()));
     return membership;
   }
 }

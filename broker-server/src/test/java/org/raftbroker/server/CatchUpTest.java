@@ -98,11 +98,10 @@ class CatchUpTest {
 
   private void awaitCaughtUp() {
     await()
-        .until(
-            () -> {
-              catchUp.check(false);
-              return !behind().contains(true);
-            });
+        .until(() -> {
+          catchUp.check(false);
+          return !behind().contains(true);
+        });
   }
 
   private List<Boolean> behind() {

@@ -54,10 +54,9 @@ public record BacklogRange(
   public static OptionalLong firstPublishMillis(List<BacklogRange> runs, ShardReader reader) {
     return runs.stream()
         .filter(run -> run.messages > 0 && reader.split().range().contains(run.subject))
-        .flatMap(
-            run ->
-                reader.stored(run.subject, run.fromId, 1).stream()
-                    .filter(message -> message.id() <= run.toId))
+        .flatMap(run ->
+            reader.stored(run.subject, run.fromId, 1).stream()
+                .filter(message -> message.id() <= run.toId))
         .mapToLong(message -> MessageFrame.publishedAtMillis(message.frame()))
         .findFirst();
   }

@@ -176,13 +176,12 @@ public final class BackupCommand {
         Thread.sleep(GAP_CHECK_PERIOD.toMillis()); // poll for log gaps, which are rare
       }
       while (log.equals(current.get())) {
-        attempt(
-            () -> {
-              BackupRun.Result next = backUp(repository, plan);
-              log.closeAfter(next.time());
-              current.set(next.log());
-              prune(repository, plan);
-            });
+        attempt(() -> {
+          BackupRun.Result next = backUp(repository, plan);
+          log.closeAfter(next.time());
+          current.set(next.log());
+          prune(repository, plan);
+        });
       }
     }
   }
@@ -310,9 +309,8 @@ public final class BackupCommand {
     }
     repository
         .prune(keep, Instant.now())
-        .forEach(
-            time ->
-                parent.print("deleted backup " + time, Json.object("deleted", time.toString())));
+        .forEach(time ->
+            parent.print("deleted backup " + time, Json.object("deleted", time.toString())));
     parent.terminal.flush();
   }
 }

@@ -103,13 +103,12 @@ public final class ClusterCommand implements Callable<Integer> {
     return replicas
         .flatMap(ShardReplicas::leader)
         .flatMap(placed -> view.member(placed.memberId()))
-        .orElseThrow(
-            () ->
-                new Failure(
-                    "UNAVAILABLE",
-                    "NO_QUORUM",
-                    "shard " + shard + " has no leader to transfer leadership from",
-                    ExitCode.UNAVAILABLE));
+        .orElseThrow(() ->
+            new Failure(
+                "UNAVAILABLE",
+                "NO_QUORUM",
+                "shard " + shard + " has no leader to transfer leadership from",
+                ExitCode.UNAVAILABLE));
   }
 
   @Command(

@@ -148,11 +148,10 @@ final class ClusterReport {
         .leader()
         .filter(placed::equals)
         .map(Placed::replica)
-        .map(
-            leader ->
-                Quantity.count(leader.getArchiveBacklogMessages(), "message")
-                    + ", "
-                    + Quantity.size(leader.getArchiveBacklogBytes()))
+        .map(leader ->
+            Quantity.count(leader.getArchiveBacklogMessages(), "message")
+                + ", "
+                + Quantity.size(leader.getArchiveBacklogBytes()))
         .orElse(UNKNOWN);
   }
 
@@ -201,15 +200,14 @@ final class ClusterReport {
     json.put(
         "conditions",
         node.getConditionsList().stream()
-            .map(
-                one ->
-                    Json.object(
-                        "type",
-                        one.getType(),
-                        "message",
-                        one.getMessage(),
-                        "blocksReadiness",
-                        one.getBlocksReadiness()))
+            .map(one ->
+                Json.object(
+                    "type",
+                    one.getType(),
+                    "message",
+                    one.getMessage(),
+                    "blocksReadiness",
+                    one.getBlocksReadiness()))
             .toList());
     json.put("version", node.getVersion());
     json.put("startedAtMillis", node.getStartedAtMillis());

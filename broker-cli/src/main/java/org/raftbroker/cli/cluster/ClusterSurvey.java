@@ -91,14 +91,13 @@ public final class ClusterSurvey {
     first.getMembersList().forEach(member -> memberById.put(member.getId(), member));
     if (map != null) {
       map.getMembersList()
-          .forEach(
-              member ->
-                  memberById.putIfAbsent(
-                      member.getId(),
-                      Member.newBuilder()
-                          .setId(member.getId())
-                          .setGrpcAddress(member.getGrpcAddress())
-                          .build()));
+          .forEach(member ->
+              memberById.putIfAbsent(
+                  member.getId(),
+                  Member.newBuilder()
+                      .setId(member.getId())
+                      .setGrpcAddress(member.getGrpcAddress())
+                      .build()));
     }
     List<Member> untried = new ArrayList<>(memberById.values());
     untried.removeIf(member -> viewById.containsKey(member.getId()));

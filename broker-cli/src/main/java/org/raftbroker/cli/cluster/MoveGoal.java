@@ -91,11 +91,10 @@ interface MoveGoal {
       long wanted = Math.min(replicas, active);
       long left =
           view.shards().stream()
-              .filter(
-                  shard ->
-                      shard.wanted().size() != wanted
-                          || shard.isMoving()
-                          || !shard.wanted().stream().allMatch(shard::votes))
+              .filter(shard ->
+                  shard.wanted().size() != wanted
+                      || shard.isMoving()
+                      || !shard.wanted().stream().allMatch(shard::votes))
               .count();
       return left == 0
           ? ""

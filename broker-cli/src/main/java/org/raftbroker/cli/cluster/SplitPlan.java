@@ -73,10 +73,8 @@ record SplitPlan(int shards) implements MoveGoal {
     }
     List<String> lacking =
         shard.wanted().stream()
-            .filter(
-                id ->
-                    !shard.votes(id)
-                        || !shard.at(id).orElseThrow().replica().getProblem().isEmpty())
+            .filter(id ->
+                !shard.votes(id) || !shard.at(id).orElseThrow().replica().getProblem().isEmpty())
             .toList();
     if (!lacking.isEmpty()) {
       return Optional.of(
@@ -89,11 +87,10 @@ record SplitPlan(int shards) implements MoveGoal {
   /** Returns why a requested split has not started. An election only delays a split. */
   private static Optional<String> delay(ShardReplicas shard) {
     return unhealthy(shard)
-        .or(
-            () ->
-                shard.leader().isEmpty()
-                    ? Optional.of("shard " + shard.number() + " has no leader")
-                    : Optional.empty());
+        .or(() ->
+            shard.leader().isEmpty()
+                ? Optional.of("shard " + shard.number() + " has no leader")
+                : Optional.empty());
   }
 
   /** Describes the progress of the running split; empty if there is none. */

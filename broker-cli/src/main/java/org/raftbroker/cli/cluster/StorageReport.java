@@ -45,21 +45,18 @@ record StorageReport(ClusterView view, Map<String, CheckStorageResponse> byMembe
   List<String> text() {
     // Group members by result, so that identical results are printed only once.
     Map<StorageCheck, List<String>> membersByResult = new LinkedHashMap<>();
-    byMember.forEach(
-        (id, member) ->
-            member
-                .getChecksList()
-                .forEach(
-                    check ->
-                        membersByResult.computeIfAbsent(check, c -> new ArrayList<>()).add(id)));
+    byMember.forEach((id, member) ->
+        member
+            .getChecksList()
+            .forEach(
+                check -> membersByResult.computeIfAbsent(check, c -> new ArrayList<>()).add(id)));
     TextTable checks = new TextTable("CHECK,RESULT,MEMBERS,DETAIL");
-    membersByResult.forEach(
-        (check, ids) ->
-            checks.row(
-                check.getName(),
-                check.getPassed() ? "ok" : "FAILED",
-                String.join(",", ids),
-                TextTable.cell(check.getDetail())));
+    membersByResult.forEach((check, ids) ->
+        checks.row(
+            check.getName(),
+            check.getPassed() ? "ok" : "FAILED",
+            String.join(",", ids),
+            TextTable.cell(check.getDetail())));
     List<String> lines = new ArrayList<>(checks.take());
     lines.add("");
     lines.addAll(shardTable());

@@ -34,24 +34,22 @@ record ZoneReport(ClusterDescription map) {
   List<String> notes() {
     return members().keySet().stream()
         .filter(zone -> !dependentShards(zone).isEmpty())
-        .map(
-            zone ->
-                "if zone %s fails, %s will lose quorum; avoiding this requires replicas in at least three zones"
-                    .formatted(zone, Quantity.count(dependentShards(zone).size(), "shard")))
+        .map(zone ->
+            "if zone %s fails, %s will lose quorum; avoiding this requires replicas in at least three zones"
+                .formatted(zone, Quantity.count(dependentShards(zone).size(), "shard")))
         .toList();
   }
 
   List<Map<String, Object>> json() {
     return members().entrySet().stream()
-        .map(
-            zone ->
-                Json.object(
-                    "name",
-                    zone.getKey(),
-                    "members",
-                    zone.getValue(),
-                    "dependentShards",
-                    dependentShards(zone.getKey())))
+        .map(zone ->
+            Json.object(
+                "name",
+                zone.getKey(),
+                "members",
+                zone.getValue(),
+                "dependentShards",
+                dependentShards(zone.getKey())))
         .toList();
   }
 

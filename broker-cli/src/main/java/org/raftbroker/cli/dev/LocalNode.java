@@ -169,7 +169,8 @@ record LocalNode(Path cluster, int number, int portOffset) {
         %snode:
           id: %s
           dataDir: %s
-        %s"""
+        %s\
+        """
             .formatted(
                 HEADER,
                 CLUSTER_NAME,

@@ -21,9 +21,8 @@ public abstract class Choice<E extends Enum<E>> implements ITypeConverter<E>, It
     return values.stream()
         .filter(value -> value.name().equalsIgnoreCase(text))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new TypeConversionException("'" + text + "' is not " + String.join(" or ", this)));
+        .orElseThrow(() ->
+            new TypeConversionException("'" + text + "' is not " + String.join(" or ", this)));
   }
 
   @Override

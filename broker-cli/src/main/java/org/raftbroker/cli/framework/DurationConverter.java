@@ -26,9 +26,8 @@ public final class DurationConverter implements ITypeConverter<Duration> {
 
   static Duration parse(String value) {
     return Units.duration(value)
-        .orElseThrow(
-            () ->
-                new TypeConversionException(
-                    "'" + value + "' is not a duration such as 500ms, 30s, 5m, 12h or 7d"));
+        .orElseThrow(() ->
+            new TypeConversionException(
+                "'" + value + "' is not a duration such as 500ms, 30s, 5m, 12h or 7d"));
   }
 }

@@ -9,10 +9,9 @@ public final class SizeConverter implements ITypeConverter<Long> {
   @Override
   public Long convert(String value) {
     return Units.bytes(value)
-        .orElseThrow(
-            () ->
-                new TypeConversionException(
-                    "'%s' is not a size such as 65536, 64KiB or 10MiB; units are %s"
-                        .formatted(value, String.join(", ", Quantity.SIZE_UNITS))));
+        .orElseThrow(() ->
+            new TypeConversionException(
+                "'%s' is not a size such as 65536, 64KiB or 10MiB; units are %s"
+                    .formatted(value, String.join(", ", Quantity.SIZE_UNITS))));
   }
 }

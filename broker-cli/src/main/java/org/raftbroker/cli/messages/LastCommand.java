@@ -26,15 +26,14 @@ public final class LastCommand implements Callable<Integer> {
   public Integer call() throws InterruptedException {
     MessageResponse last =
         Servers.response(parent.servers().client().last(subject))
-            .orElseThrow(
-                () ->
-                    new Failure(
-                        "NOT_FOUND",
-                        "",
-                        "\""
-                            + subject
-                            + "\" has no messages, or its last message has expired or was removed",
-                        ExitCode.NOT_FOUND));
+            .orElseThrow(() ->
+                new Failure(
+                    "NOT_FOUND",
+                    "",
+                    "\""
+                        + subject
+                        + "\" has no messages, or its last message has expired or was removed",
+                    ExitCode.NOT_FOUND));
     parent.print(last, raw, false, false);
     return ExitCode.OK;
   }

@@ -84,9 +84,8 @@ public final class SubjectsCommand {
     SubjectDescription description = description(subject);
     RetentionPolicy policy =
         RetentionCommand.policies(parent.servers()).stream()
-            .filter(
-                each ->
-                    SubjectPattern.accepted(each.getSubjects()).matches(Subject.accepted(subject)))
+            .filter(each ->
+                SubjectPattern.accepted(each.getSubjects()).matches(Subject.accepted(subject)))
             .findFirst()
             .orElse(null);
     var request = ListPositionsRequest.newBuilder().setSubject(subject).build();

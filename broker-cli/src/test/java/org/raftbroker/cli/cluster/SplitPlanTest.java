@@ -105,10 +105,9 @@ class SplitPlanTest {
     return new ClusterView(
         "local",
         Stream.of(n1, n2)
-            .map(
-                node ->
-                    new ClusterView.MemberView(
-                        Member.newBuilder().setId(node.getNodeId()).build(), node.build(), "", ""))
+            .map(node ->
+                new ClusterView.MemberView(
+                    Member.newBuilder().setId(node.getNodeId()).build(), node.build(), "", ""))
             .toList(),
         map.build());
   }

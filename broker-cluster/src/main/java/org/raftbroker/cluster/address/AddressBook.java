@@ -105,16 +105,15 @@ public final class AddressBook {
    */
   public synchronized SortedMap<String, String> duplicates() {
     SortedMap<String, String> messages = new TreeMap<>();
-    entries.forEach(
-        (id, entry) -> {
-          Address other = entry.duplicate(nanoClock.getAsLong());
-          if (other != null) {
-            messages.put(
-                id,
-                "%s runs at %s, but the node at %s has the same node.id; stop that node"
-                    .formatted(id, entry.current().grpc(), other));
-          }
-        });
+    entries.forEach((id, entry) -> {
+      Address other = entry.duplicate(nanoClock.getAsLong());
+      if (other != null) {
+        messages.put(
+            id,
+            "%s runs at %s, but the node at %s has the same node.id; stop that node"
+                .formatted(id, entry.current().grpc(), other));
+      }
+    });
     return messages;
   }
 
@@ -173,12 +172,11 @@ public final class AddressBook {
    */
   public synchronized SortedMap<String, String> unreachable() {
     SortedMap<String, String> errors = new TreeMap<>();
-    entries.forEach(
-        (id, entry) -> {
-          if (entry.reachability() == Reachability.UNREACHABLE) {
-            errors.put(id, entry.error());
-          }
-        });
+    entries.forEach((id, entry) -> {
+      if (entry.reachability() == Reachability.UNREACHABLE) {
+        errors.put(id, entry.error());
+      }
+    });
     return errors;
   }
 

@@ -78,11 +78,10 @@ public record ClusterView(
       }
     }
     List<ShardReplicas> shards = new ArrayList<>();
-    replicasByShard.forEach(
-        (shard, replicas) ->
-            shards.add(
-                new ShardReplicas(
-                    shard, wantedByShard.getOrDefault(shard, List.of()), replicas, responding)));
+    replicasByShard.forEach((shard, replicas) ->
+        shards.add(
+            new ShardReplicas(
+                shard, wantedByShard.getOrDefault(shard, List.of()), replicas, responding)));
     return shards;
   }
 
@@ -109,10 +108,9 @@ public record ClusterView(
   /** Returns a node's conditions, except that it cannot reach members that are down anyway. */
   public List<NodeCondition> conditions(NodeDescription node) {
     return node.getConditionsList().stream()
-        .filter(
-            condition ->
-                !condition.getType().equals(Condition.Type.PEER_UNREACHABLE.name())
-                    || !isAboutDownMember(condition))
+        .filter(condition ->
+            !condition.getType().equals(Condition.Type.PEER_UNREACHABLE.name())
+                || !isAboutDownMember(condition))
         .toList();
   }
 

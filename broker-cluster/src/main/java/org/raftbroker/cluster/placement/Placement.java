@@ -174,16 +174,15 @@ public final class Placement {
   /** Returns a possible move between two members, avoiding preferred leaders, or null. */
   private @Nullable Shift findMove(String from, String to) {
     return shardsOf(from).stream()
-        .filter(
-            shard -> {
-              List<String> others = new ArrayList<>(placements.get(shard));
-              others.remove(from);
-              // A move finishes only when all remaining replicas serve.
-              return !others.contains(to)
-                  && !unreachable.contains(to)
-                  && Collections.disjoint(others, unreachable)
-                  && zones.allows(others, to);
-            })
+        .filter(shard -> {
+          List<String> others = new ArrayList<>(placements.get(shard));
+          others.remove(from);
+          // A move finishes only when all remaining replicas serve.
+          return !others.contains(to)
+              && !unreachable.contains(to)
+              && Collections.disjoint(others, unreachable)
+              && zones.allows(others, to);
+        })
         .min(
             Comparator.comparing((Integer shard) -> leaders.get(shard).equals(from))
                 .thenComparing(Comparator.naturalOrder()))

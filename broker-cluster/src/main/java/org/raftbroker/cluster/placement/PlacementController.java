@@ -53,12 +53,11 @@ public final class PlacementController {
    */
   public ClusterMap next(
       ClusterMap map, Set<String> unreachable, Map<Integer, Set<String>> observed) {
-    observed.forEach(
-        (shard, voters) -> {
-          if (voters.equals(Set.copyOf(map.placement(shard)))) {
-            settled.put(shard, map.placement(shard));
-          }
-        });
+    observed.forEach((shard, voters) -> {
+      if (voters.equals(Set.copyOf(map.placement(shard)))) {
+        settled.put(shard, map.placement(shard));
+      }
+    });
     return Rebalance.next(
         map,
         maxMoves,

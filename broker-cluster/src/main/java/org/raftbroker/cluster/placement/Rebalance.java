@@ -59,10 +59,8 @@ public final class Rebalance {
     List<List<String>> placements = new ArrayList<>(Placement.of(candidates, unreachable));
     // An older version may have drained too many members, and would act on a short placement.
     shards()
-        .filter(
-            shard ->
-                placements.get(shard).size()
-                    < Math.min(map.replicas(), map.placement(shard).size()))
+        .filter(shard ->
+            placements.get(shard).size() < Math.min(map.replicas(), map.placement(shard).size()))
         .forEach(shard -> placements.set(shard, map.placement(shard)));
     List<Integer> misplaced = misplaced(map, placements);
     if (misplaced.isEmpty()) {

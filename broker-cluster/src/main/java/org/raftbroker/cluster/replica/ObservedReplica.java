@@ -48,9 +48,8 @@ public record ObservedReplica(
   public boolean areCaughtUp(List<String> members) {
     return members.stream()
         .filter(id -> !id.equals(shardHealth.leaderId()))
-        .allMatch(
-            id ->
-                shardHealth.serves(id)
-                    && lagByFollower.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES);
+        .allMatch(id ->
+            shardHealth.serves(id)
+                && lagByFollower.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES);
   }
 }

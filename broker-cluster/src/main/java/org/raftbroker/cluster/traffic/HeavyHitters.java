@@ -56,11 +56,10 @@ final class HeavyHitters {
   /** Returns the counts, divided by a duration. */
   Stream<TrafficRate> rates(double seconds) {
     return counters.entrySet().stream()
-        .map(
-            each ->
-                Traffic.rate(
-                    each.getKey(),
-                    each.getValue().messages / seconds,
-                    each.getValue().bytes / seconds));
+        .map(each ->
+            Traffic.rate(
+                each.getKey(),
+                each.getValue().messages / seconds,
+                each.getValue().bytes / seconds));
   }
 }

@@ -45,9 +45,8 @@ public final class Traffic {
         .values()
         .stream()
         .sorted(
-            Comparator.comparingDouble(
-                    (TrafficRate rate) ->
-                        -load(rate.getMessagesPerSecond(), rate.getBytesPerSecond()))
+            Comparator.comparingDouble((TrafficRate rate) ->
+                    -load(rate.getMessagesPerSecond(), rate.getBytesPerSecond()))
                 .thenComparing(TrafficRate::getName))
         .limit(maxNames)
         .toList();

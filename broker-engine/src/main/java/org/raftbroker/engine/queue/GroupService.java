@@ -187,11 +187,10 @@ public record GroupService(
       String name, Share share, int attempts, UnaryOperator<Optional<Group>> change) {
     return find(SHARD, name)
         .thenCompose(before -> replace(SHARD, name, before, change.apply(before), share))
-        .thenCompose(
-            done ->
-                done
-                    ? copyToAll(name)
-                    : again(attempts, () -> change(name, share, attempts - 1, change)));
+        .thenCompose(done ->
+            done
+                ? copyToAll(name)
+                : again(attempts, () -> change(name, share, attempts - 1, change)));
   }
 
   private CompletableFuture<Void> changeInTurn(
@@ -213,15 +212,11 @@ public record GroupService(
    */
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
-        .thenCompose(
-            copy ->
-                find(SHARD, name)
-                    .thenCompose(original -> replace(shard, name, copy, original, Share.UNLIMITED)))
-        .thenCompose(
-            done ->
-                done
-                    ? completedFuture(null)
-                    : again(attempts, () -> copy(shard, name, attempts - 1)));
+        .thenCompose(copy ->
+            find(SHARD, name)
+                .thenCompose(original -> replace(shard, name, copy, original, Share.UNLIMITED)))
+        .thenCompose(done ->
+            done ? completedFuture(null) : again(attempts, () -> copy(shard, name, attempts - 1)));
   }
 
   /** Replaces a group. Returns false if a concurrent change won. */
@@ -271,19 +266,16 @@ public record GroupService(
         leaders
             .scheduler()
             .after(REPAIR_PERIOD)
-            .thenCompose(
-                due ->
-                    task.track(
-                        () ->
-                            shard < leaders.count()
-                                    && leaders
-                                        .selfId()
-                                        .equals(leaders.shards().get(shard).status().leaderId())
-                                ? repair(shard, afterName)
-                                : completedFuture("")))
-            .whenComplete(
-                (lastName, failure) ->
-                    repairLater(task, shard, failure == null ? lastName : afterName));
+            .thenCompose(due ->
+                task.track(() ->
+                    shard < leaders.count()
+                            && leaders
+                                .selfId()
+                                .equals(leaders.shards().get(shard).status().leaderId())
+                        ? repair(shard, afterName)
+                        : completedFuture("")))
+            .whenComplete((lastName, failure) ->
+                repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
   /**
@@ -295,27 +287,26 @@ public record GroupService(
             page(SHARD, afterName, REPAIR_PAGE),
             (copies, originals) ->
                 Stream.of(copies, originals).map(reply -> groupsIn(reply).toList()).toList())
-        .thenCompose(
-            pages -> {
-              Optional<String> end =
-                  pages.stream()
-                      .filter(page -> page.size() == REPAIR_PAGE)
-                      .map(page -> page.get(REPAIR_PAGE - 1).name())
-                      .min(Comparator.naturalOrder());
-              Map<Long, List<Group>> byRevision =
-                  pages.stream()
-                      .flatMap(List::stream)
-                      .filter(group -> end.isEmpty() || group.name().compareTo(end.get()) <= 0)
-                      .collect(Collectors.groupingBy(Group::revision));
-              CompletableFuture<Void> all = completedFuture(null);
-              for (List<Group> same : byRevision.values()) {
-                all =
-                    same.size() == 2
-                        ? all
-                        : all.thenCompose(done -> copy(shard, same.get(0).name(), MAX_ATTEMPTS));
-              }
-              return all.thenApply(done -> end.orElse(""));
-            });
+        .thenCompose(pages -> {
+          Optional<String> end =
+              pages.stream()
+                  .filter(page -> page.size() == REPAIR_PAGE)
+                  .map(page -> page.get(REPAIR_PAGE - 1).name())
+                  .min(Comparator.naturalOrder());
+          Map<Long, List<Group>> byRevision =
+              pages.stream()
+                  .flatMap(List::stream)
+                  .filter(group -> end.isEmpty() || group.name().compareTo(end.get()) <= 0)
+                  .collect(Collectors.groupingBy(Group::revision));
+          CompletableFuture<Void> all = completedFuture(null);
+          for (List<Group> same : byRevision.values()) {
+            all =
+                same.size() == 2
+                    ? all
+                    : all.thenCompose(done -> copy(shard, same.get(0).name(), MAX_ATTEMPTS));
+          }
+          return all.thenApply(done -> end.orElse(""));
+        });
   }
 
   private CompletableFuture<GroupResponse> page(int shard, String afterName, int limit) {
@@ -329,11 +320,10 @@ public record GroupService(
   /** Describes a group. If {@code measure} is set, first finds the group's oldest message. */
   public CompletableFuture<GroupDescription> describe(String name, boolean measure) {
     return askAll(() -> getRequest(name, measure))
-        .thenApply(
-            replies ->
-                descriptions(replies).stream()
-                    .findFirst()
-                    .orElseThrow(() -> GroupErrors.groupNotFound(name)));
+        .thenApply(replies ->
+            descriptions(replies).stream()
+                .findFirst()
+                .orElseThrow(() -> GroupErrors.groupNotFound(name)));
   }
 
   /** Describes groups in name order. Concurrent callers are served round-robin. */
@@ -446,17 +436,13 @@ public record GroupService(
     Map<Integer, CompletableFuture<Iterator<SettleStatus>>> statuses = new HashMap<>();
     settlements.stream()
         .collect(Collectors.groupingBy(shardOf))
-        .forEach(
-            (shard, own) ->
-                statuses.put(shard, settle(group, own, shard, layout).thenApply(List::iterator)));
+        .forEach((shard, own) ->
+            statuses.put(shard, settle(group, own, shard, layout).thenApply(List::iterator)));
     return CompletableFuture.allOf(statuses.values().toArray(CompletableFuture[]::new))
-        .thenApply(
-            done ->
-                settlements.stream()
-                    .map(
-                        one ->
-                            Objects.requireNonNull(statuses.get(shardOf.apply(one))).join().next())
-                    .toList());
+        .thenApply(done ->
+            settlements.stream()
+                .map(one -> Objects.requireNonNull(statuses.get(shardOf.apply(one))).join().next())
+                .toList());
   }
 
   private CompletableFuture<List<SettleStatus>> settle(
@@ -467,11 +453,8 @@ public record GroupService(
             layout,
             about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
         .thenApply(GroupResponse::getSettleStatusesList)
-        .exceptionallyCompose(
-            failure ->
-                leaders.shards().layout().equals(layout)
-                    ? failedFuture(failure)
-                    : settle(group, own));
+        .exceptionallyCompose(failure ->
+            leaders.shards().layout().equals(layout) ? failedFuture(failure) : settle(group, own));
   }
 
   /** Applies an administrative change (seek, drop or resend) to one of the group's subjects. */
@@ -496,21 +479,18 @@ public record GroupService(
     if (prefixes.isEmpty()) {
       return completedFuture(Map.of());
     }
-    return askAll(
-            () ->
-                GroupRequest.newBuilder()
-                    .setDeadLetterBytes(PrefixQuery.newBuilder().addAllPrefixes(prefixes)))
-        .thenApply(
-            responses ->
-                responses.stream()
-                    .flatMap(response -> response.getDeadLetterBytesMap().entrySet().stream())
-                    .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Long::sum)))
+    return askAll(() ->
+            GroupRequest.newBuilder()
+                .setDeadLetterBytes(PrefixQuery.newBuilder().addAllPrefixes(prefixes)))
+        .thenApply(responses ->
+            responses.stream()
+                .flatMap(response -> response.getDeadLetterBytesMap().entrySet().stream())
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Long::sum)))
         // Tolerate leaders that run version 1.1, which cannot report dead-letter bytes.
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.reasonOf(failure) == Reason.MALFORMED_REQUEST
-                    ? completedFuture(Map.of())
-                    : failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            BrokerException.reasonOf(failure) == Reason.MALFORMED_REQUEST
+                ? completedFuture(Map.of())
+                : failedFuture(failure));
   }
 
   /** Returns the messages that have a failed attempt, sorted like {@link #deadLetters}. */
@@ -581,18 +561,16 @@ public record GroupService(
   /** Describes a group's workers in name order, including their leases in all shards. */
   public CompletableFuture<List<WorkerDescription>> workers(Group group, int limit) {
     return listing(tenantOf(group), layout -> askAll(() -> about(group).setWorkers(true), layout))
-        .thenApply(
-            replies ->
-                replies.stream()
-                    .flatMap(reply -> reply.getWorkersMap().entrySet().stream())
-                    .collect(
-                        Collectors.toMap(
-                            Map.Entry::getKey, Map.Entry::getValue, GroupService::joined))
-                    .values()
-                    .stream()
-                    .sorted(Comparator.comparing(WorkerDescription::getName))
-                    .limit(limit)
-                    .toList());
+        .thenApply(replies ->
+            replies.stream()
+                .flatMap(reply -> reply.getWorkersMap().entrySet().stream())
+                .collect(
+                    Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, GroupService::joined))
+                .values()
+                .stream()
+                .sorted(Comparator.comparing(WorkerDescription::getName))
+                .limit(limit)
+                .toList());
   }
 
   private static WorkerDescription joined(WorkerDescription one, WorkerDescription other) {
@@ -617,15 +595,14 @@ public record GroupService(
         .compose(
             leaders.shards().get(SHARD).tenants().nameOf(subject),
             () -> leaders.ask(subject, GroupRequest.newBuilder().setPositions(subject.name())))
-        .thenApply(
-            reply -> {
-              Set<String> names =
-                  groupsIn(reply).filter(wanted).map(Group::name).collect(Collectors.toSet());
-              return reply.getPositionsList().stream()
-                  .filter(position -> names.contains(position.getGroup()))
-                  .sorted(Comparator.comparing(Position::getGroup))
-                  .toList();
-            });
+        .thenApply(reply -> {
+          Set<String> names =
+              groupsIn(reply).filter(wanted).map(Group::name).collect(Collectors.toSet());
+          return reply.getPositionsList().stream()
+              .filter(position -> names.contains(position.getGroup()))
+              .sorted(Comparator.comparing(Position::getGroup))
+              .toList();
+        });
   }
 
   public CompletableFuture<Optional<DeadLetter>> deadLetter(Group group, Subject subject, long id) {

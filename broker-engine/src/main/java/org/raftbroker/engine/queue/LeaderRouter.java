@@ -105,11 +105,10 @@ public record LeaderRouter(
     Layout layout = shards.layout();
     int shard = layout.shardOf(subject);
     return ask(shard, layout, request)
-        .exceptionallyCompose(
-            failure ->
-                shards.layout().range(shard).equals(layout.range(shard))
-                    ? failedFuture(failure)
-                    : ask(subject, request));
+        .exceptionallyCompose(failure ->
+            shards.layout().range(shard).equals(layout.range(shard))
+                ? failedFuture(failure)
+                : ask(subject, request));
   }
 
   private boolean isOutdated(GroupRequest request) {
@@ -122,27 +121,26 @@ public record LeaderRouter(
     String leader = of(request.getShard());
     var unused =
         askOnce(leader, request)
-            .whenComplete(
-                (found, failure) -> {
-                  if (failure == null && !found.hasRefusal()) {
-                    response.complete(found);
-                    return;
-                  }
-                  BrokerException rejection =
-                      failure == null
-                          ? BrokerException.of(found.getRefusal())
-                          : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
-                  if (!rejection.reason().isOutage()
-                      || isOutdated(request)
-                      || scheduler.nanoTime() - deadlineNanos > 0) {
-                    response.completeExceptionally(rejection);
-                    return;
-                  }
-                  if (leader != null) {
-                    suspect(request.getShard(), leader);
-                  }
-                  scheduler.schedule(RETRY, () -> ask(request, deadlineNanos, response));
-                });
+            .whenComplete((found, failure) -> {
+              if (failure == null && !found.hasRefusal()) {
+                response.complete(found);
+                return;
+              }
+              BrokerException rejection =
+                  failure == null
+                      ? BrokerException.of(found.getRefusal())
+                      : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+              if (!rejection.reason().isOutage()
+                  || isOutdated(request)
+                  || scheduler.nanoTime() - deadlineNanos > 0) {
+                response.completeExceptionally(rejection);
+                return;
+              }
+              if (leader != null) {
+                suspect(request.getShard(), leader);
+              }
+              scheduler.schedule(RETRY, () -> ask(request, deadlineNanos, response));
+            });
   }
 
   private CompletableFuture<GroupResponse> askOnce(@Nullable String leader, GroupRequest request) {

@@ -137,15 +137,14 @@ public final class Pull {
   private void failLargest() {
     received.stream()
         .max(Comparator.comparingInt(Received::bytes))
-        .ifPresent(
-            largest -> {
-              received.remove(largest);
-              String reason =
-                  "the worker aborted a response of %s bytes; check its maximum message size and its deadline"
-                      .formatted(bytes);
-              relay.settle(
-                  List.of(largest.settlement(Settlement.Action.RETRY).setReason(reason).build()));
-            });
+        .ifPresent(largest -> {
+          received.remove(largest);
+          String reason =
+              "the worker aborted a response of %s bytes; check its maximum message size and its deadline"
+                  .formatted(bytes);
+          relay.settle(
+              List.of(largest.settlement(Settlement.Action.RETRY).setReason(reason).build()));
+        });
   }
 
   private void advance() {

@@ -113,17 +113,15 @@ public record RetentionPolicies(
     }
     return read(0)
         .thenApply(change)
-        .thenCompose(
-            after ->
-                write(0, after)
-                    .thenCompose(
-                        isFirst ->
-                            isFirst
-                                ? CompletableFuture.allOf(
-                                    IntStream.range(1, shards.all().size())
-                                        .mapToObj(shard -> write(shard, after))
-                                        .toArray(CompletableFuture[]::new))
-                                : change(attempts - 1, change)));
+        .thenCompose(after ->
+            write(0, after)
+                .thenCompose(isFirst ->
+                    isFirst
+                        ? CompletableFuture.allOf(
+                            IntStream.range(1, shards.all().size())
+                                .mapToObj(shard -> write(shard, after))
+                                .toArray(CompletableFuture[]::new))
+                        : change(attempts - 1, change)));
   }
 
   /**
@@ -146,14 +144,13 @@ public record RetentionPolicies(
 
   private CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy, Layout layout) {
     return IntStream.range(0, layout.count())
-        .mapToObj(
-            shard ->
-                ask.apply(
-                        shard,
-                        GroupRequest.newBuilder()
-                            .setPreview(policy.toProto())
-                            .setModulus(layout.range(shard).modulus()))
-                    .thenApply(GroupResponse::getPreview))
+        .mapToObj(shard ->
+            ask.apply(
+                    shard,
+                    GroupRequest.newBuilder()
+                        .setPreview(policy.toProto())
+                        .setModulus(layout.range(shard).modulus()))
+                .thenApply(GroupResponse::getPreview))
         .reduce((one, other) -> one.thenCombine(other, RetentionPolicies::sum))
         .orElseThrow();
   }
@@ -182,26 +179,22 @@ public record RetentionPolicies(
     var unused =
         scheduler
             .after(REPAIR_PERIOD)
-            .thenCompose(
-                due ->
-                    task.track(
-                        () ->
-                            shard < shards.layout().count()
-                                    && selfId.equals(shards.get(shard).status().leaderId())
-                                ? repair(shard)
-                                : completedFuture(false)))
+            .thenCompose(due ->
+                task.track(() ->
+                    shard < shards.layout().count()
+                            && selfId.equals(shards.get(shard).status().leaderId())
+                        ? repair(shard)
+                        : completedFuture(false)))
             .whenComplete((repaired, failure) -> repairLater(task, shard));
   }
 
   private CompletableFuture<Boolean> repair(int shard) {
     return read(shard)
-        .thenCompose(
-            copy ->
-                read(0)
-                    .thenCompose(
-                        original ->
-                            copy.version() < original.version()
-                                ? write(shard, original)
-                                : completedFuture(false)));
+        .thenCompose(copy ->
+            read(0)
+                .thenCompose(original ->
+                    copy.version() < original.version()
+                        ? write(shard, original)
+                        : completedFuture(false)));
   }
 }

@@ -119,13 +119,12 @@ final class Sweeper {
         () -> {
           var unused =
               task.track(this::step)
-                  .whenComplete(
-                      (pause, failure) -> {
-                        if (failure != null) {
-                          mustWalk = true;
-                        }
-                        later(task, failure == null ? pause : PERIOD);
-                      });
+                  .whenComplete((pause, failure) -> {
+                    if (failure != null) {
+                      mustWalk = true;
+                    }
+                    later(task, failure == null ? pause : PERIOD);
+                  });
         });
   }
 
@@ -218,11 +217,9 @@ final class Sweeper {
     return retention.policies().stream()
         .flatMapToInt(
             policy -> IntStream.of(policy.forgetAfterSeconds(), policy.limits().maxAgeSeconds()))
-        .anyMatch(
-            seconds ->
-                seconds > 0
-                    && restedSeconds
-                        >= Math.min(seconds / WALKS_PER_LIMIT, MAX_WALK_PAUSE_SECONDS));
+        .anyMatch(seconds ->
+            seconds > 0
+                && restedSeconds >= Math.min(seconds / WALKS_PER_LIMIT, MAX_WALK_PAUSE_SECONDS));
   }
 
   private boolean isDue(KnownSubject known, Retention retention) {

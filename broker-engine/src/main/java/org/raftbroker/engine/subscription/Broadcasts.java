@@ -30,11 +30,10 @@ public final class Broadcasts {
     }
     return reached
         .whenComplete((count, failure) -> waitingBytes.addAndGet(-frame.length))
-        .thenApply(
-            count -> {
-              observer.onBroadcastDropped(transports.size() - count);
-              return count;
-            });
+        .thenApply(count -> {
+          observer.onBroadcastDropped(transports.size() - count);
+          return count;
+        });
   }
 
   private static CompletableFuture<Integer> sendOn(

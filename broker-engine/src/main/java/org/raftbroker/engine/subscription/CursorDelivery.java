@@ -118,22 +118,20 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     var unused =
         subscribed
             .resolve(start, whom.isReader())
-            .whenComplete(
-                (resolved, failure) -> {
-                  try {
-                    outbound
-                        .executor()
-                        .execute(
-                            failure != null
-                                ? () -> reject.accept(subscribed.rejection(failure))
-                                : () ->
-                                    begin(subscribed, start, resolved, whom, outbound, inPlace));
-                  } catch (RejectedExecutionException e) {
-                    reject.accept(
-                        new BrokerException(
-                            Reason.SHUTTING_DOWN, "the connection's event loop has shut down"));
-                  }
-                });
+            .whenComplete((resolved, failure) -> {
+              try {
+                outbound
+                    .executor()
+                    .execute(
+                        failure != null
+                            ? () -> reject.accept(subscribed.rejection(failure))
+                            : () -> begin(subscribed, start, resolved, whom, outbound, inPlace));
+              } catch (RejectedExecutionException e) {
+                reject.accept(
+                    new BrokerException(
+                        Reason.SHUTTING_DOWN, "the connection's event loop has shut down"));
+              }
+            });
     return inPlace;
   }
 
@@ -192,10 +190,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   public void onSkippedAhead(int shard) {
     ofShard(shard).forEach(subscribed -> subscribed.tail.reset());
     // Read the subject heads from the store, because they have advanced without new messages.
-    reads.threads.execute(
-        () ->
-            ofShard(shard)
-                .forEach(subscribed -> readHeadThen(subscribed, LoopSubscriptions::wake)));
+    reads.threads.execute(() ->
+        ofShard(shard).forEach(subscribed -> readHeadThen(subscribed, LoopSubscriptions::wake)));
   }
 
   @Override
@@ -256,13 +252,12 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     // Ordered by ascending lag, so that the subscription with the smallest lag is removed first.
     var furthest = new PriorityQueue<>(Comparator.comparingLong(SubscriptionStatus::lag));
     ofClients()
-        .forEach(
-            subscription -> {
-              furthest.add(subscription.status());
-              if (furthest.size() > limit) {
-                furthest.remove();
-              }
-            });
+        .forEach(subscription -> {
+          furthest.add(subscription.status());
+          if (furthest.size() > limit) {
+            furthest.remove();
+          }
+        });
     return furthest.stream()
         .sorted(Comparator.comparingLong(SubscriptionStatus::lag).reversed())
         .toList();

@@ -87,14 +87,13 @@ final class LoopSubscriptions {
   }
 
   void end(BrokerException reason, Predicate<Subscription> which) {
-    onLoop(
-        () -> {
-          for (Subscription subscription : all()) {
-            if (which.test(subscription)) {
-              subscription.end(reason);
-            }
-          }
-        });
+    onLoop(() -> {
+      for (Subscription subscription : all()) {
+        if (which.test(subscription)) {
+          subscription.end(reason);
+        }
+      }
+    });
   }
 
   private void onLoop(Runnable task) {

@@ -217,14 +217,13 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shard()
         .reads()
         .read(subject, fromId, maxBytes, known)
-        .thenApply(
-            run -> {
-              if (run.isShortOf(known)) {
-                throw stopped("is rebuilding");
-              }
-              raiseHead(run.knownHead());
-              return run;
-            });
+        .thenApply(run -> {
+          if (run.isShortOf(known)) {
+            throw stopped("is rebuilding");
+          }
+          raiseHead(run.knownHead());
+          return run;
+        });
   }
 
   /**
@@ -238,13 +237,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shard()
         .reads()
         .bounds(subject, upToDate)
-        .thenCompose(
-            bounds ->
-                firstId(start, bounds)
-                    .thenApply(
-                        id ->
-                            new ResolvedStart(
-                                id, upToDate ? bounds : null, rollback(start, bounds))));
+        .thenCompose(bounds ->
+            firstId(start, bounds)
+                .thenApply(id ->
+                    new ResolvedStart(id, upToDate ? bounds : null, rollback(start, bounds))));
   }
 
   /** Returns the bounds after a read barrier. Their head is never inside an append. */
@@ -252,11 +248,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shard()
         .reads()
         .bounds(subject, true)
-        .thenApply(
-            bounds -> {
-              raiseHead(bounds.head());
-              return bounds;
-            });
+        .thenApply(bounds -> {
+          raiseHead(bounds.head());
+          return bounds;
+        });
   }
 
   /**

@@ -348,11 +348,10 @@ public final class Subscription {
   private void drainLater() {
     if (!drainScheduled) {
       drainScheduled = true;
-      onExecutor(
-          () -> {
-            drainScheduled = false;
-            drain();
-          });
+      onExecutor(() -> {
+        drainScheduled = false;
+        drain();
+      });
     }
   }
 
@@ -395,11 +394,10 @@ public final class Subscription {
       read = CompletableFuture.failedFuture(e);
     }
     var unused =
-        read.whenComplete(
-            (run, failure) -> {
-              BrokerException rejection = failure == null ? null : subject.rejection(failure);
-              handOver(permit, rejection == null ? () -> send(run) : () -> end(rejection));
-            });
+        read.whenComplete((run, failure) -> {
+          BrokerException rejection = failure == null ? null : subject.rejection(failure);
+          handOver(permit, rejection == null ? () -> send(run) : () -> end(rejection));
+        });
   }
 
   /**
@@ -407,14 +405,13 @@ public final class Subscription {
    */
   private void handOver(FairLimiter.Permit permit, Runnable result) {
     boolean accepted =
-        onExecutor(
-            () -> {
-              try {
-                result.run();
-              } finally {
-                permit.release();
-              }
-            });
+        onExecutor(() -> {
+          try {
+            result.run();
+          } finally {
+            permit.release();
+          }
+        });
     if (!accepted) {
       permit.release();
     }

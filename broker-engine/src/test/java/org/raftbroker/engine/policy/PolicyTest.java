@@ -150,13 +150,12 @@ final class PolicyTest {
         AccessPolicy.newBuilder()
             .addTenants(Tenant.newBuilder().setName("acme").addSubjects("t.acme.>"));
     Map.of("key:root", ">", "key:ops", "t.>", "key:acme", "t.acme.jobs.>", "key:shop", "t.shop.>")
-        .forEach(
-            (name, subjects) ->
-                access
-                    .addPermissionsBuilder()
-                    .setPrincipal(name)
-                    .addActions(Action.ADMINISTER)
-                    .setSubjects(subjects));
+        .forEach((name, subjects) ->
+            access
+                .addPermissionsBuilder()
+                .setPrincipal(name)
+                .addActions(Action.ADMINISTER)
+                .setSubjects(subjects));
     Policy derived = new Policy(access.build());
 
     assertThat(

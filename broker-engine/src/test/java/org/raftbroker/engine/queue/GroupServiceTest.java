@@ -98,12 +98,11 @@ final class GroupServiceTest {
   }
 
   private static void store(TestShard leader, List<Group> groups) {
-    groups.forEach(
-        group ->
-            leader
-                .shard
-                .writer()
-                .propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group))
-                .join());
+    groups.forEach(group ->
+        leader
+            .shard
+            .writer()
+            .propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group))
+            .join());
   }
 }

@@ -412,14 +412,13 @@ final class CursorDeliveryTest {
     assertThat(delivery.lag()).isEqualTo(new Lag(4000 - 21, 50 * (4000 - 21)));
     assertThat(delivery.furthestBehind(10))
         .hasSize(10)
-        .allSatisfy(
-            status -> {
-              assertThat(status.nextId()).isEqualTo(22);
-              assertThat(status.headId()).isEqualTo(4000);
-              assertThat(status.lag()).isEqualTo(4000 - 21);
-              assertThat(status.stalled()).isTrue();
-              assertThat(status.client()).isEqualTo("a test");
-            });
+        .allSatisfy(status -> {
+          assertThat(status.nextId()).isEqualTo(22);
+          assertThat(status.headId()).isEqualTo(4000);
+          assertThat(status.lag()).isEqualTo(4000 - 21);
+          assertThat(status.stalled()).isTrue();
+          assertThat(status.client()).isEqualTo("a test");
+        });
     clients.forEach(client -> client.allow(ReceivingClient.ALL));
     clients.forEach(client -> client.awaitReceived(4000));
     assertThat(clients).allSatisfy(client -> assertThat(client.ids()).isEqualTo(ids(1, 4000)));
@@ -493,11 +492,10 @@ final class CursorDeliveryTest {
     loop.call(() -> null);
 
     int sentBeforeTheNextTask =
-        loop.call(
-            () -> {
-              client.allowOnLoop(ReceivingClient.ALL);
-              return client.receivedSoFar();
-            });
+        loop.call(() -> {
+          client.allowOnLoop(ReceivingClient.ALL);
+          return client.receivedSoFar();
+        });
 
     client.awaitReceived(5000);
     assertThat(sentBeforeTheNextTask).isEqualTo(256);

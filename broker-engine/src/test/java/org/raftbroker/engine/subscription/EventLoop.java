@@ -18,11 +18,10 @@ public final class EventLoop implements Executor, AutoCloseable {
 
   public EventLoop() {
     tasks =
-        Executors.newSingleThreadExecutor(
-            task -> {
-              thread = new Thread(task, "loop-" + NUMBER.incrementAndGet());
-              return thread;
-            });
+        Executors.newSingleThreadExecutor(task -> {
+          thread = new Thread(task, "loop-" + NUMBER.incrementAndGet());
+          return thread;
+        });
   }
 
   @Override
@@ -39,28 +38,26 @@ public final class EventLoop implements Executor, AutoCloseable {
   /** Keeps this loop busy until the latch is counted down. */
   CountDownLatch hold() {
     var busy = new CountDownLatch(1);
-    tasks.execute(
-        () -> {
-          try {
-            busy.await();
-          } catch (InterruptedException e) {
-            throw new IllegalStateException(e);
-          }
-        });
+    tasks.execute(() -> {
+      try {
+        busy.await();
+      } catch (InterruptedException e) {
+        throw new IllegalStateException(e);
+      }
+    });
     return busy;
   }
 
   /** Runs an action on this loop, and returns its result. */
   <T extends @Nullable Object> T call(Callable<T> action) {
     var response = new CompletableFuture<T>();
-    tasks.execute(
-        () -> {
-          try {
-            response.complete(action.call());
-          } catch (Exception | Error e) {
-            response.completeExceptionally(e);
-          }
-        });
+    tasks.execute(() -> {
+      try {
+        response.complete(action.call());
+      } catch (Exception | Error e) {
+        response.completeExceptionally(e);
+      }
+    });
     return response.join();
   }
 

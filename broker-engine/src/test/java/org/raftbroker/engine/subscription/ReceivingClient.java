@@ -107,11 +107,10 @@ public final class ReceivingClient implements Outbound {
 
   /** Allows {@code count} more messages, and reports that the transport is ready, like gRPC. */
   void allow(long count) {
-    loop.call(
-        () -> {
-          allowOnLoop(count);
-          return null;
-        });
+    loop.call(() -> {
+      allowOnLoop(count);
+      return null;
+    });
   }
 
   void allowOnLoop(long count) {
@@ -123,12 +122,11 @@ public final class ReceivingClient implements Outbound {
   }
 
   public void cancel() {
-    loop.call(
-        () -> {
-          requireNonNull(subscription).cancel();
-          over = true;
-          return null;
-        });
+    loop.call(() -> {
+      requireNonNull(subscription).cancel();
+      over = true;
+      return null;
+    });
   }
 
   public void awaitReceived(int count) {
@@ -146,11 +144,10 @@ public final class ReceivingClient implements Outbound {
 
   /** Returns the IDs in the order of their arrival. Everything sent must have been flushed. */
   public long[] ids() {
-    return loop.call(
-        () -> {
-          assertThat(unflushed).as("sent and not flushed").isZero();
-          return Arrays.copyOf(ids, received);
-        });
+    return loop.call(() -> {
+      assertThat(unflushed).as("sent and not flushed").isZero();
+      return Arrays.copyOf(ids, received);
+    });
   }
 
   /** Returns the number of sent frames of any kind. Call it on the loop. */

@@ -192,12 +192,11 @@ final class GroupEdits implements GroupView {
       long firstId = LegacyRule.STALE_FAILURE_REASONS.appliesAt(view.level()) ? 0 : all.firstId();
       reasons
           .keySet()
-          .removeIf(
-              key ->
-                  key.epoch() == group.epoch()
-                      && key.subject().equals(subject)
-                      && key.id() >= firstId
-                      && key.id() <= all.lastId());
+          .removeIf(key ->
+              key.epoch() == group.epoch()
+                  && key.subject().equals(subject)
+                  && key.id() >= firstId
+                  && key.id() <= all.lastId());
       deletedReasons.add(
           new GroupChanges.ReasonRange(group.epoch(), subject, all.firstId(), all.lastId()));
     }
@@ -254,12 +253,11 @@ final class GroupEdits implements GroupView {
 
   GroupChanges changes(List<Wakeup> wakeups) {
     Map<String, Optional<Group>> groups = new LinkedHashMap<>(replaced);
-    counts.forEach(
-        (name, counted) ->
-            groups.put(
-                name,
-                Optional.ofNullable(group(name))
-                    .map(group -> group.inShard(group.startMillis(), counted.progress()))));
+    counts.forEach((name, counted) ->
+        groups.put(
+            name,
+            Optional.ofNullable(group(name))
+                .map(group -> group.inShard(group.startMillis(), counted.progress()))));
     return new GroupChanges(
         groups,
         cursors,

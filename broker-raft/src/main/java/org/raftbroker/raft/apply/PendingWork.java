@@ -420,13 +420,12 @@ final class PendingWork {
   List<Wakeup> wakeups(
       Function<Subject, @Nullable SubjectState> states, Collection<Subject> forgotten) {
     List<Wakeup> wakeups = new ArrayList<>(woken.size());
-    woken.forEach(
-        (key, group) ->
-            wakeups.add(
-                forgotten.contains(key.subject())
-                    ? new Wakeup(key, null, null)
-                    : new Wakeup(
-                        key, edits.pending(group, key.subject()), states.apply(key.subject()))));
+    woken.forEach((key, group) ->
+        wakeups.add(
+            forgotten.contains(key.subject())
+                ? new Wakeup(key, null, null)
+                : new Wakeup(
+                    key, edits.pending(group, key.subject()), states.apply(key.subject()))));
     return wakeups;
   }
 }

@@ -86,9 +86,8 @@ final class ProducerSessions {
     }
     List<Map.Entry<Long, OriginState>> newestFirst =
         new ArrayList<>(new TreeMap<>(edits.view.origins()).entrySet());
-    newestFirst.removeIf(
-        origin ->
-            origins.containsKey(origin.getKey()) || forgottenOrigins.contains(origin.getKey()));
+    newestFirst.removeIf(origin ->
+        origins.containsKey(origin.getKey()) || forgottenOrigins.contains(origin.getKey()));
     newestFirst.sort(Comparator.comparingLong(origin -> -origin.getValue().lastTimeMillis()));
     long ids = 0;
     for (Map.Entry<Long, OriginState> origin : newestFirst) {
@@ -103,12 +102,11 @@ final class ProducerSessions {
 
   private void forgetSilentOrigins() {
     new TreeMap<>(edits.view.origins())
-        .forEach(
-            (id, origin) -> {
-              if (origin.lastTimeMillis() + ORIGIN_MEMORY_MILLIS < edits.nowMillis
-                  && !origins.containsKey(id)) {
-                forgottenOrigins.add(id);
-              }
-            });
+        .forEach((id, origin) -> {
+          if (origin.lastTimeMillis() + ORIGIN_MEMORY_MILLIS < edits.nowMillis
+              && !origins.containsKey(id)) {
+            forgottenOrigins.add(id);
+          }
+        });
   }
 }

@@ -157,10 +157,8 @@ public final class RecoveryRules {
         Stream.concat(
                 saved.getRangesList().stream()
                     .map(EvictedRange::of)
-                    .filter(
-                        range ->
-                            range.toId() >= state.firstId()
-                                && range.expiresByMillis() > timeMillis),
+                    .filter(range ->
+                        range.toId() >= state.firstId() && range.expiresByMillis() > timeMillis),
                 EvictedRange.required(
                     uncheckedId + 1,
                     state.lastId(),
@@ -239,9 +237,8 @@ public final class RecoveryRules {
         Stream.concat(
                 before.kept().gaps().stream(),
                 reserved.stream().map(run -> new Gap(run.fromId(), run.toId())))
-            .filter(
-                gap ->
-                    gap.toId() >= adopted.firstId() && gap.toId() - gap.fromId() + 1 >= MIN_GAP_IDS)
+            .filter(gap ->
+                gap.toId() >= adopted.firstId() && gap.toId() - gap.fromId() + 1 >= MIN_GAP_IDS)
             .sorted(Comparator.comparingLong(gap -> gap.fromId() - gap.toId()))
             .limit(MAX_GAPS)
             .sorted(Comparator.comparingLong(Gap::fromId))

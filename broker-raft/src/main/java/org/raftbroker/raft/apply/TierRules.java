@@ -55,9 +55,8 @@ final class TierRules {
     evict.getRangesList().stream()
         .map(EvictedRange::of)
         .filter(range -> range.toId() >= nextId && range.mayExistAt(edits.nowMillis))
-        .forEach(
-            range ->
-                range.between(Math.max(nextId, range.fromId()), range.toId()).appendTo(ranges));
+        .forEach(range ->
+            range.between(Math.max(nextId, range.fromId()), range.toId()).appendTo(ranges));
     evicted.put(subject, ranges);
     long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
     edits.put(subject, state.evictedUpTo(evict.getToId(), expiresBy));

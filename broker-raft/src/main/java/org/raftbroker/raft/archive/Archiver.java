@@ -31,15 +31,13 @@ public final class Archiver implements AutoCloseable {
   }
 
   public void start() {
-    shards.watch(
-        shard -> {
-          ShardTier tier = new ShardTier(shard, context, tasks);
-          Thread thread =
-              new DaemonThreads("archiver-" + shard.number()).newThread(() -> run(tier));
-          tiers.add(tier);
-          threads.add(thread);
-          thread.start();
-        });
+    shards.watch(shard -> {
+      ShardTier tier = new ShardTier(shard, context, tasks);
+      Thread thread = new DaemonThreads("archiver-" + shard.number()).newThread(() -> run(tier));
+      tiers.add(tier);
+      threads.add(thread);
+      thread.start();
+    });
   }
 
   private void run(ShardTier tier) {

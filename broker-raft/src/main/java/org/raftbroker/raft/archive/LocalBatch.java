@@ -110,21 +110,20 @@ final class LocalBatch {
             lastId,
             maxBytes,
             hasEveryId ? RangeSize.within(size(local), local.size()) : RangeSize.UNKNOWN)
-        .thenCompose(
-            read -> {
-              Map<Long, byte[]> frames = new HashMap<>();
-              read.messages().forEach(message -> frames.put(message.id(), message.frame()));
-              List<StoredMessage> covered =
-                  local.stream().takeWhile(message -> message.id() <= read.completeTo()).toList();
-              List<StoredMessage> missing =
-                  covered.stream()
-                      .filter(message -> !Arrays.equals(message.frame(), frames.get(message.id())))
-                      .toList();
-              return covered.size() == local.size()
-                  ? CompletableFuture.completedFuture(missing)
-                  : compare(archive, local.subList(covered.size(), local.size()))
-                      .thenApply(rest -> Stream.concat(missing.stream(), rest.stream()).toList());
-            });
+        .thenCompose(read -> {
+          Map<Long, byte[]> frames = new HashMap<>();
+          read.messages().forEach(message -> frames.put(message.id(), message.frame()));
+          List<StoredMessage> covered =
+              local.stream().takeWhile(message -> message.id() <= read.completeTo()).toList();
+          List<StoredMessage> missing =
+              covered.stream()
+                  .filter(message -> !Arrays.equals(message.frame(), frames.get(message.id())))
+                  .toList();
+          return covered.size() == local.size()
+              ? CompletableFuture.completedFuture(missing)
+              : compare(archive, local.subList(covered.size(), local.size()))
+                  .thenApply(rest -> Stream.concat(missing.stream(), rest.stream()).toList());
+        });
   }
 
   static int size(List<StoredMessage> messages) {

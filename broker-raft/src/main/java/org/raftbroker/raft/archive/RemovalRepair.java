@@ -93,11 +93,10 @@ final class RemovalRepair {
     long nowMillis = Math.max(reader.lastTimeMillis(), context.nowMillis());
     return archive
         .readIntact(range.subject, range.fromId, range.toId, 1)
-        .thenCompose(
-            read ->
-                read.messages().isEmpty()
-                    ? CompletableFuture.completedFuture(read.completeTo())
-                    : archive.remove(range.subject, range.fromId, range.toId, false, nowMillis))
+        .thenCompose(read ->
+            read.messages().isEmpty()
+                ? CompletableFuture.completedFuture(read.completeTo())
+                : archive.remove(range.subject, range.fromId, range.toId, false, nowMillis))
         .thenApply(range::after);
   }
 }

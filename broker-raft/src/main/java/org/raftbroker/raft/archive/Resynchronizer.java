@@ -339,24 +339,22 @@ final class Resynchronizer {
     }
     long nowMillis = context.nowMillis();
     Map<ArchiveQuery, CompletableFuture<MessageRange>> reads = new LinkedHashMap<>();
-    reading.forEach(
-        (subject, id) -> {
-          ArchiveQuery query =
-              ArchiveQuery.from(reader, subject, Math.max(id, reader.firstId(subject)), nowMillis);
-          reads.put(query, read(query));
-        });
+    reading.forEach((subject, id) -> {
+      ArchiveQuery query =
+          ArchiveQuery.from(reader, subject, Math.max(id, reader.firstId(subject)), nowMillis);
+      reads.put(query, read(query));
+    });
     List<Command> records = new ArrayList<>();
     List<ArchiveQuery> unchecked = new ArrayList<>();
     Map<ArchiveQuery, MessageRange> responses = new LinkedHashMap<>();
     reads.forEach((query, read) -> responses.put(query, ArchiveException.join(read)));
-    responses.forEach(
-        (query, response) -> {
-          SubjectState state = reader.subject(query.subject());
-          if (state != null && state.isUnchecked(query.fromId())) {
-            records.add(record(query, response));
-            unchecked.add(query);
-          }
-        });
+    responses.forEach((query, response) -> {
+      SubjectState state = reader.subject(query.subject());
+      if (state != null && state.isUnchecked(query.fromId())) {
+        records.add(record(query, response));
+        unchecked.add(query);
+      }
+    });
     context.proposals(shard).proposeAll(records);
     if (isArchiveIncomplete()) {
       unchecked.forEach(

@@ -255,9 +255,8 @@ public final class BackupReader implements BackupSource, AutoCloseable {
   public CompletableFuture<LogPage> log(String clusterId, int shard, int count, long afterIndex) {
     long askedMillis = clockMillis.getAsLong();
     return caughtUp(shard)
-        .thenCompose(
-            replica ->
-                on(logThread, () -> page(clusterId, replica, count, afterIndex, askedMillis)));
+        .thenCompose(replica ->
+            on(logThread, () -> page(clusterId, replica, count, afterIndex, askedMillis)));
   }
 
   private LogPage page(

@@ -66,11 +66,10 @@ public final class ReplicaDriver {
   /** Starts a reconciliation round, unless a round is in progress. */
   public void reconcile(Executor executor) {
     if (isRunning.compareAndSet(false, true)) {
-      executor.execute(
-          () -> {
-            task.run(this::runRound);
-            isRunning.set(false);
-          });
+      executor.execute(() -> {
+        task.run(this::runRound);
+        isRunning.set(false);
+      });
     }
   }
 

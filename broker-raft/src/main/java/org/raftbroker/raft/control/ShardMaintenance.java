@@ -113,35 +113,34 @@ public final class ShardMaintenance implements AutoCloseable {
     threads.add(handOvers);
     threads.add(steps);
     this.byShard =
-        shards.map(
-            shard -> {
-              ManagedReplica replica = replicas.get(shard.number());
-              return new Parts(
+        shards.map(shard -> {
+          ManagedReplica replica = replicas.get(shard.number());
+          return new Parts(
+              replica,
+              shard,
+              new LeadershipDriver(
                   replica,
-                  shard,
-                  new LeadershipDriver(
-                      replica,
-                      replica.voters(),
-                      member -> shared.peers().replica(member, shard.number()).raftState(),
-                      shard.writer()::writeEmptyEntry,
-                      () -> isPreferred(replica),
-                      handOvers,
-                      shared.timer()::nanoTime),
-                  new MaxAgeTask(shard, shared.timer(), shared.clockMillis()),
-                  new LogRollTask(shard),
-                  new SplitDriver(replica, new Splitter(shard, shards), shared.timer()::nanoTime),
-                  new ReplicaDriver(
-                      shared.selfId(),
-                      replica,
-                      replica.voters(),
-                      wanted,
-                      shared
-                          .timer()
-                          .tasks()
-                          .register("replica-moves", shard.number())
-                          .withTimeout(FILE_TIMEOUT),
-                      shared.timer()::nanoTime));
-            });
+                  replica.voters(),
+                  member -> shared.peers().replica(member, shard.number()).raftState(),
+                  shard.writer()::writeEmptyEntry,
+                  () -> isPreferred(replica),
+                  handOvers,
+                  shared.timer()::nanoTime),
+              new MaxAgeTask(shard, shared.timer(), shared.clockMillis()),
+              new LogRollTask(shard),
+              new SplitDriver(replica, new Splitter(shard, shards), shared.timer()::nanoTime),
+              new ReplicaDriver(
+                  shared.selfId(),
+                  replica,
+                  replica.voters(),
+                  wanted,
+                  shared
+                      .timer()
+                      .tasks()
+                      .register("replica-moves", shard.number())
+                      .withTimeout(FILE_TIMEOUT),
+                  shared.timer()::nanoTime));
+        });
   }
 
   /**

@@ -97,12 +97,11 @@ record PeerCalls(
   List<RaftPeer> peers(Collection<String> ids) {
     return addresses.raftAddresses().entrySet().stream()
         .filter(known -> ids.contains(known.getKey()))
-        .map(
-            known ->
-                RaftPeer.newBuilder()
-                    .setId(known.getKey())
-                    .setAddress(known.getValue().toString())
-                    .build())
+        .map(known ->
+            RaftPeer.newBuilder()
+                .setId(known.getKey())
+                .setAddress(known.getValue().toString())
+                .build())
         .toList();
   }
 }

@@ -242,13 +242,12 @@ final class RaftGroupHandle implements RaftMember {
     try {
       return server
           .transferLeadershipAsync(transfer(target))
-          .thenApply(
-              reply -> {
-                if (reply.isSuccess()) {
-                  return target;
-                }
-                throw new CompletionException(rejection(String.valueOf(reply.getException())));
-              });
+          .thenApply(reply -> {
+            if (reply.isSuccess()) {
+              return target;
+            }
+            throw new CompletionException(rejection(String.valueOf(reply.getException())));
+          });
     } catch (IOException e) {
       return rejected(String.valueOf(e.getMessage()));
     }

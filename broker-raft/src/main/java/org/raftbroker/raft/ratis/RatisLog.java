@@ -57,13 +57,12 @@ final class RatisLog implements ReplicatedLog {
         .group
         .propose(proposal)
         .exceptionallyComposeAsync(CompletableFuture::failedFuture, responses)
-        .thenApply(
-            message -> {
-              if (message instanceof Outcomes outcomes) {
-                return outcomes.list();
-              }
-              throw new IllegalStateException("an entry was applied without outcomes: " + message);
-            });
+        .thenApply(message -> {
+          if (message instanceof Outcomes outcomes) {
+            return outcomes.list();
+          }
+          throw new IllegalStateException("an entry was applied without outcomes: " + message);
+        });
   }
 
   /**

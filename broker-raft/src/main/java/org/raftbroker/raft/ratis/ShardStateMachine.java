@@ -378,10 +378,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return latest == null
         ? 0
         : latest.getFiles().stream()
-            .filter(
-                file ->
-                    RocksStores.isTable(file.getPath())
-                        && !used.contains(file.getPath().getFileName()))
+            .filter(file ->
+                RocksStores.isTable(file.getPath()) && !used.contains(file.getPath().getFileName()))
             .mapToLong(FileInfo::getFileSize)
             .sum();
   }

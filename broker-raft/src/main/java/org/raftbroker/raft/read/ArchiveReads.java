@@ -53,16 +53,14 @@ final class ArchiveReads {
     return CachedArchive.rejecting(
             archive(subject)
                 .message(subject, id)
-                .exceptionallyCompose(
-                    failure ->
-                        withoutDamaged(query, 1, failure)
-                            .<@Nullable StoredMessage>thenApply(
-                                read -> read.messages().stream().findAny().orElse(null))))
-        .thenCompose(
-            found ->
-                found != null || !query.expected().get(0).mustExistAt(now())
-                    ? completedFuture(found)
-                    : confirm(new LostRange(subject, id, id)).thenApply(removed -> null));
+                .exceptionallyCompose(failure ->
+                    withoutDamaged(query, 1, failure)
+                        .<@Nullable StoredMessage>thenApply(
+                            read -> read.messages().stream().findAny().orElse(null))))
+        .thenCompose(found ->
+            found != null || !query.expected().get(0).mustExistAt(now())
+                ? completedFuture(found)
+                : confirm(new LostRange(subject, id, id)).thenApply(removed -> null));
   }
 
   /**
@@ -133,18 +131,17 @@ final class ArchiveReads {
         .await()
         .thenCompose(
             done -> disk.read(lost.subject(), () -> mustExist(lost.subject(), lost.fromId())))
-        .thenAccept(
-            isLost -> {
-              if (isLost) {
-                lastLoss.set(lost);
-                throw new BrokerException(
-                    Reason.MESSAGE_LOST,
-                    "Cassandra is missing "
-                        + lost
-                        + ", and the nodes have no local copy; repair or restore the keyspace,"
-                        + " or run \"brokerctl storage skip-lost\" to skip the lost messages");
-              }
-            });
+        .thenAccept(isLost -> {
+          if (isLost) {
+            lastLoss.set(lost);
+            throw new BrokerException(
+                Reason.MESSAGE_LOST,
+                "Cassandra is missing "
+                    + lost
+                    + ", and the nodes have no local copy; repair or restore the keyspace,"
+                    + " or run \"brokerctl storage skip-lost\" to skip the lost messages");
+          }
+        });
   }
 
   private boolean mustExist(Subject subject, long id) {

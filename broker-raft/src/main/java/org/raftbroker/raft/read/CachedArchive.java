@@ -16,14 +16,13 @@ public record CachedArchive(Archive archive, ReadAheadCache readAhead) {
   /** Translates the archive failures of a read into client-facing errors. */
   public static <T extends @Nullable Object> CompletableFuture<T> rejecting(
       CompletableFuture<T> read) {
-    return read.exceptionallyCompose(
-        failure -> {
-          Throwable cause = Failures.unwrap(failure);
-          return CompletableFuture.failedFuture(
-              cause instanceof ArchiveException
-                  ? new BrokerException(
-                      Reason.ARCHIVE_UNAVAILABLE, cause.getMessage() + "; retry later")
-                  : failure);
-        });
+    return read.exceptionallyCompose(failure -> {
+      Throwable cause = Failures.unwrap(failure);
+      return CompletableFuture.failedFuture(
+          cause instanceof ArchiveException
+              ? new BrokerException(
+                  Reason.ARCHIVE_UNAVAILABLE, cause.getMessage() + "; retry later")
+              : failure);
+    });
   }
 }

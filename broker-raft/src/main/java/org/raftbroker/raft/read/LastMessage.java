@@ -42,16 +42,12 @@ record LastMessage(ShardQueries shard, Subject subject) {
     }
     return shard
         .fetch(subject, id)
-        .exceptionallyCompose(
-            failure ->
-                isGone(failure)
-                    ? lastId()
-                        .thenCompose(
-                            now ->
-                                now == id
-                                    ? failedFuture(gone(failure, id))
-                                    : read(now, attempt + 1))
-                    : failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            isGone(failure)
+                ? lastId()
+                    .thenCompose(
+                        now -> now == id ? failedFuture(gone(failure, id)) : read(now, attempt + 1))
+                : failedFuture(failure));
   }
 
   private static BrokerException gone(Throwable failure, long id) {

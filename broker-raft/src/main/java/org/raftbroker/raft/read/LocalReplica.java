@@ -63,15 +63,14 @@ public final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<StoredMessage> fetch(Subject subject, long id) {
     return find(subject, id)
-        .exceptionallyCompose(
-            why ->
-                // If the ID is above the local head, this replica may be stale, so retry after a
-                // read barrier. Lower IDs need no barrier, because a message never changes; a
-                // lagging replica may
-                // only still have one that was just removed.
-                BrokerException.reasonOf(why) == Reason.ID_NOT_PUBLISHED
-                    ? readBarrier().thenCompose(done -> find(subject, id))
-                    : CompletableFuture.failedFuture(why))
+        .exceptionallyCompose(why ->
+            // If the ID is above the local head, this replica may be stale, so retry after a
+            // read barrier. Lower IDs need no barrier, because a message never changes; a
+            // lagging replica may
+            // only still have one that was just removed.
+            BrokerException.reasonOf(why) == Reason.ID_NOT_PUBLISHED
+                ? readBarrier().thenCompose(done -> find(subject, id))
+                : CompletableFuture.failedFuture(why))
         .exceptionallyCompose(why -> explainSkipped(subject, id, why))
         .thenApply(this::unexpired);
   }
@@ -85,12 +84,11 @@ public final class LocalReplica implements ShardQueries {
       return CompletableFuture.failedFuture(why);
     }
     return disk.read(subject, () -> SubjectBounds.read(reader, subject).skippedBy(id))
-        .thenCompose(
-            lost ->
-                CompletableFuture.failedFuture(
-                    lost.<Throwable>map(
-                            history -> new BrokerException(reason, history.describe(subject, id)))
-                        .orElse(why)));
+        .thenCompose(lost ->
+            CompletableFuture.failedFuture(
+                lost.<Throwable>map(
+                        history -> new BrokerException(reason, history.describe(subject, id)))
+                    .orElse(why)));
   }
 
   /** Returns the message, or fails with the reason why this replica does not have it. */
@@ -149,15 +147,14 @@ public final class LocalReplica implements ShardQueries {
   private CompletableFuture<StoredMessage> archived(Subject subject, long id) {
     return archive
         .message(subject, id)
-        .thenCompose(
-            found ->
-                found == null
-                    ? disk.read(
-                        subject,
-                        () -> {
-                          throw notFoundError(subject, id);
-                        })
-                    : CompletableFuture.completedFuture(found));
+        .thenCompose(found ->
+            found == null
+                ? disk.read(
+                    subject,
+                    () -> {
+                      throw notFoundError(subject, id);
+                    })
+                : CompletableFuture.completedFuture(found));
   }
 
   private BrokerException notFoundError(Subject subject, long id) {
@@ -197,29 +194,27 @@ public final class LocalReplica implements ShardQueries {
   public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return disk.compose(subject, () -> readNow(subject, fromId, maxBytes))
-        .thenCompose(
-            run ->
-                run.isShortOf(knownHead)
-                    ? caughtUp(subject, fromId, maxBytes, knownHead)
-                    : CompletableFuture.completedFuture(run));
+        .thenCompose(run ->
+            run.isShortOf(knownHead)
+                ? caughtUp(subject, fromId, maxBytes, knownHead)
+                : CompletableFuture.completedFuture(run));
   }
 
   private CompletableFuture<MessageRange> caughtUp(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return readBarrier()
         .thenCompose(done -> disk.compose(subject, () -> readNow(subject, fromId, maxBytes)))
-        .thenApply(
-            run -> {
-              if (run.isShortOf(knownHead)) {
-                throw new BrokerException(
-                    Reason.REPLICA_UNAVAILABLE,
-                    String.format(
-                        "this replica of shard %s has lost messages and is being rebuilt;"
-                            + " retry on another node",
-                        number));
-              }
-              return run;
-            });
+        .thenApply(run -> {
+          if (run.isShortOf(knownHead)) {
+            throw new BrokerException(
+                Reason.REPLICA_UNAVAILABLE,
+                String.format(
+                    "this replica of shard %s has lost messages and is being rebuilt;"
+                        + " retry on another node",
+                    number));
+          }
+          return run;
+        });
   }
 
   /**
@@ -240,11 +235,10 @@ public final class LocalReplica implements ShardQueries {
     }
     return archive
         .read(subject, keptFrom, maxBytes)
-        .thenCompose(
-            read ->
-                read.messages().isEmpty()
-                    ? disk.compose(subject, () -> readNow(subject, read.completeTo() + 1, maxBytes))
-                    : CompletableFuture.completedFuture(read));
+        .thenCompose(read ->
+            read.messages().isEmpty()
+                ? disk.compose(subject, () -> readNow(subject, read.completeTo() + 1, maxBytes))
+                : CompletableFuture.completedFuture(read));
   }
 
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
@@ -320,16 +314,14 @@ public final class LocalReplica implements ShardQueries {
       return CompletableFuture.completedFuture(fromId);
     }
     return disk.compose(subject, () -> readNow(subject, fromId, 1))
-        .thenApply(
-            read ->
-                Math.min(
-                    evictedId + 1,
-                    read.messages().isEmpty() ? Long.MAX_VALUE : read.messages().get(0).id()))
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.reasonOf(failure) == Reason.MESSAGE_LOST
-                    ? CompletableFuture.completedFuture(fromId)
-                    : CompletableFuture.failedFuture(failure));
+        .thenApply(read ->
+            Math.min(
+                evictedId + 1,
+                read.messages().isEmpty() ? Long.MAX_VALUE : read.messages().get(0).id()))
+        .exceptionallyCompose(failure ->
+            BrokerException.reasonOf(failure) == Reason.MESSAGE_LOST
+                ? CompletableFuture.completedFuture(fromId)
+                : CompletableFuture.failedFuture(failure));
   }
 
   /**

@@ -98,14 +98,13 @@ public final class OtherReplicas {
       String member = left.get(0);
       left = left.subList(1, left.size());
       return ask(member)
-          .whenComplete(
-              (response, failure) -> {
-                if (failure == null) {
-                  preferred = member;
-                } else if (member.equals(preferred)) {
-                  preferred = null;
-                }
-              })
+          .whenComplete((response, failure) -> {
+            if (failure == null) {
+              preferred = member;
+            } else if (member.equals(preferred)) {
+              preferred = null;
+            }
+          })
           .exceptionallyCompose(this::resume);
     }
 

@@ -120,13 +120,12 @@ public final class ReadAheadCache {
     return chunk
         .read
         .thenApply(read -> take(chunk, read, fromId, wantedBytes))
-        .exceptionallyCompose(
-            failure ->
-                chunk.start.id == fromId
-                        || BrokerException.reasonOf(failure) == Reason.ARCHIVE_UNAVAILABLE
-                    ? CompletableFuture.failedFuture(failure)
-                    // The failure concerns an earlier message.
-                    : CompletableFuture.completedFuture(new MessageRange(List.of(), fromId - 1)));
+        .exceptionallyCompose(failure ->
+            chunk.start.id == fromId
+                    || BrokerException.reasonOf(failure) == Reason.ARCHIVE_UNAVAILABLE
+                ? CompletableFuture.failedFuture(failure)
+                // The failure concerns an earlier message.
+                : CompletableFuture.completedFuture(new MessageRange(List.of(), fromId - 1)));
   }
 
   private MessageRange take(Chunk chunk, MessageRange read, long fromId, int wantedBytes) {

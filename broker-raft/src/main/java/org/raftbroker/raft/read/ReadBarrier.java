@@ -36,14 +36,13 @@ final class ReadBarrier {
   private CompletableFuture<Void> barrierWithDeadline(long deadlineNanos) {
     return barriers
         .await()
-        .exceptionallyCompose(
-            failure ->
-                log.problem() != null || context.timer().nanoTime() - deadlineNanos > 0
-                    ? CompletableFuture.failedFuture(barrierError(failure))
-                    : context
-                        .timer()
-                        .after(OtherReplicas.PAUSE)
-                        .thenCompose(paused -> barrierWithDeadline(deadlineNanos)));
+        .exceptionallyCompose(failure ->
+            log.problem() != null || context.timer().nanoTime() - deadlineNanos > 0
+                ? CompletableFuture.failedFuture(barrierError(failure))
+                : context
+                    .timer()
+                    .after(OtherReplicas.PAUSE)
+                    .thenCompose(paused -> barrierWithDeadline(deadlineNanos)));
   }
 
   /**
@@ -55,15 +54,13 @@ final class ReadBarrier {
     return context
         .timer()
         .within(timeout, index.find())
-        .thenCompose(
-            committed ->
-                context
-                    .timer()
-                    .within(timeout, log.applied(committed).copy())
-                    .exceptionally(
-                        timedOut -> {
-                          throw new ReplicaLagException(timedOut);
-                        }));
+        .thenCompose(committed ->
+            context
+                .timer()
+                .within(timeout, log.applied(committed).copy())
+                .exceptionally(timedOut -> {
+                  throw new ReplicaLagException(timedOut);
+                }));
   }
 
   private BrokerException barrierError(Throwable failure) {

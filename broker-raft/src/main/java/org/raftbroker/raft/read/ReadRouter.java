@@ -181,11 +181,10 @@ public final class ReadRouter implements ShardReads {
     ReadRouter owner = owner(subject);
     return query
         .apply(owner)
-        .exceptionallyCompose(
-            failure ->
-                owner.owner(subject) == owner
-                    ? CompletableFuture.failedFuture(failure)
-                    : atOwner(subject, query));
+        .exceptionallyCompose(failure ->
+            owner.owner(subject) == owner
+                ? CompletableFuture.failedFuture(failure)
+                : atOwner(subject, query));
   }
 
   /** Wraps a query so that replica failover stops once the subject has moved to another shard. */
@@ -207,11 +206,10 @@ public final class ReadRouter implements ShardReads {
     return replica.serves()
         ? query
             .apply(local)
-            .exceptionallyCompose(
-                failure ->
-                    BrokerException.reasonOf(failure) == Reason.REPLICA_UNAVAILABLE
-                        ? others.ask(query)
-                        : CompletableFuture.failedFuture(failure))
+            .exceptionallyCompose(failure ->
+                BrokerException.reasonOf(failure) == Reason.REPLICA_UNAVAILABLE
+                    ? others.ask(query)
+                    : CompletableFuture.failedFuture(failure))
         : others.ask(query);
   }
 

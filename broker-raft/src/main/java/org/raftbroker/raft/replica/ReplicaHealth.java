@@ -180,12 +180,11 @@ public final class ReplicaHealth {
         .removeIf(report -> nanoClock.getAsLong() - report.receivedNanos >= FRESH_NANOS);
     List<String> voters = replica.voterIds();
     Map<String, Health> followers = new HashMap<>();
-    reportByFollower.forEach(
-        (id, report) -> {
-          if (voters.contains(id)) {
-            followers.put(id, report.health);
-          }
-        });
+    reportByFollower.forEach((id, report) -> {
+      if (voters.contains(id)) {
+        followers.put(id, report.health);
+      }
+    });
     shard = new ShardHealth(selfId, own(true), slowMillis(), followers, voters.size());
     return shard;
   }

@@ -199,22 +199,18 @@ public final class MaxAgeTask {
         .thenApply(MessageRange::messages)
         // The binary search tolerates lost messages, and reports any other failure.
         .exceptionally(failure -> List.of())
-        .thenCompose(
-            messages ->
-                messages.stream()
-                    .map(
-                        message ->
-                            new Retained(
-                                message.id(), MessageFrame.publishedAtMillis(message.frame())))
-                    .filter(message -> message.millis >= cutoffMillis)
-                    .findFirst()
-                    .map(CompletableFuture::completedFuture)
-                    .orElseGet(
-                        () ->
-                            shard
-                                .reads()
-                                .firstIdAtOrAfter(subject, cutoffMillis)
-                                .thenApply(id -> new Retained(id, 0))));
+        .thenCompose(messages ->
+            messages.stream()
+                .map(message ->
+                    new Retained(message.id(), MessageFrame.publishedAtMillis(message.frame())))
+                .filter(message -> message.millis >= cutoffMillis)
+                .findFirst()
+                .map(CompletableFuture::completedFuture)
+                .orElseGet(() ->
+                    shard
+                        .reads()
+                        .firstIdAtOrAfter(subject, cutoffMillis)
+                        .thenApply(id -> new Retained(id, 0))));
   }
 
   private void collectSearches(List<Command> purges, Map<Long, Long> found)

@@ -129,12 +129,11 @@ public final class RpcConnection implements AutoCloseable {
       var unused =
           written
               .orTimeout(MAX_WRITE_SECONDS, TimeUnit.SECONDS)
-              .whenComplete(
-                  (done, tooLate) -> {
-                    if (tooLate != null) {
-                      close();
-                    }
-                  });
+              .whenComplete((done, tooLate) -> {
+                if (tooLate != null) {
+                  close();
+                }
+              });
     }
     try {
       out.writeInt(bytes);

@@ -126,14 +126,13 @@ final class EntryQueue {
   private void followAsync(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
-        proposed.outcomes.whenComplete(
-            (outcomes, failure) -> {
-              if (hasReturned.get()) {
-                finish(proposed, outcomes, failure);
-              } else {
-                context.timer().execute(() -> finish(proposed, outcomes, failure));
-              }
-            });
+        proposed.outcomes.whenComplete((outcomes, failure) -> {
+          if (hasReturned.get()) {
+            finish(proposed, outcomes, failure);
+          } else {
+            context.timer().execute(() -> finish(proposed, outcomes, failure));
+          }
+        });
     hasReturned.set(true);
   }
 

@@ -174,12 +174,11 @@ public final class LeaderSearch {
     }
     var unused =
         forward(member, List.of())
-            .whenComplete(
-                (none, failure) ->
-                    contact.endProbe(
-                        failure != null && Forwarder.isPublishError(failure)
-                            ? BrokerException.of(failure, Reason.DISK_FULL)
-                            : null));
+            .whenComplete((none, failure) ->
+                contact.endProbe(
+                    failure != null && Forwarder.isPublishError(failure)
+                        ? BrokerException.of(failure, Reason.DISK_FULL)
+                        : null));
   }
 
   /**

@@ -122,14 +122,13 @@ record Request(
 
   private void completeWith(CompletableFuture<Outcome> source) {
     var unused =
-        source.whenComplete(
-            (result, failure) -> {
-              if (failure == null) {
-                outcome.complete(result);
-              } else {
-                outcome.completeExceptionally(failure);
-              }
-            });
+        source.whenComplete((result, failure) -> {
+          if (failure == null) {
+            outcome.complete(result);
+          } else {
+            outcome.completeExceptionally(failure);
+          }
+        });
   }
 
   private Request part(IntPredicate positions) {

@@ -84,13 +84,12 @@ final class ApplyPropertyTest {
 
   @Test
   void checkerDetectsTimeGoingBackwards() {
-    assertIsFound(
-        (view, entry) -> {
-          Applied right = Applier.apply(view, entry);
-          Changes c = right.changes();
-          return new Applied(
-              copy(c, entry.leaderTimeMillis(), c.reserved(), false, true), right.outcomes());
-        });
+    assertIsFound((view, entry) -> {
+      Applied right = Applier.apply(view, entry);
+      Changes c = right.changes();
+      return new Applied(
+          copy(c, entry.leaderTimeMillis(), c.reserved(), false, true), right.outcomes());
+    });
   }
 
   @Test
@@ -110,57 +109,53 @@ final class ApplyPropertyTest {
 
   @Test
   void checkerDetectsMissedRemoval() {
-    assertIsFound(
-        c -> {
-          Changes.Kept all = c.kept();
-          return copy(
-              c,
-              c.timeMillis(),
-              c.reserved(),
-              false,
-              true,
-              new Changes.Kept(
-                  all.settings(),
-                  all.marks(),
-                  Map.of(),
-                  all.removed(),
-                  all.aging(),
-                  all.forgotten(),
-                  all.policies()));
-        });
+    assertIsFound(c -> {
+      Changes.Kept all = c.kept();
+      return copy(
+          c,
+          c.timeMillis(),
+          c.reserved(),
+          false,
+          true,
+          new Changes.Kept(
+              all.settings(),
+              all.marks(),
+              Map.of(),
+              all.removed(),
+              all.aging(),
+              all.forgotten(),
+              all.policies()));
+    });
   }
 
   @Test
   void checkerDetectsOffByOneOutcome() {
-    assertIsFound(
-        (view, entry) -> {
-          Applied right = Applier.apply(view, entry);
-          List<Outcome> wrong = new ArrayList<>();
-          for (Outcome outcome : right.outcomes()) {
-            wrong.add(
-                outcome.size() < 3
-                    ? outcome
-                    : new Outcome(
-                        new long[] {outcome.id(0) + 1, outcome.id(1), outcome.id(2)}, new int[0]));
-          }
-          return new Applied(right.changes(), wrong);
-        });
+    assertIsFound((view, entry) -> {
+      Applied right = Applier.apply(view, entry);
+      List<Outcome> wrong = new ArrayList<>();
+      for (Outcome outcome : right.outcomes()) {
+        wrong.add(
+            outcome.size() < 3
+                ? outcome
+                : new Outcome(
+                    new long[] {outcome.id(0) + 1, outcome.id(1), outcome.id(2)}, new int[0]));
+      }
+      return new Applied(right.changes(), wrong);
+    });
   }
 
   private void assertIsFound(UnaryOperator<Changes> mutation) {
-    assertIsFound(
-        (view, entry) -> {
-          Applied right = Applier.apply(view, entry);
-          return new Applied(mutation.apply(right.changes()), right.outcomes());
-        });
+    assertIsFound((view, entry) -> {
+      Applied right = Applier.apply(view, entry);
+      return new Applied(mutation.apply(right.changes()), right.outcomes());
+    });
   }
 
   private void assertIsFound(BiFunction<ShardView, Entry, Applied> brokenRule) {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
-      assertThatThrownBy(
-              () ->
-                  RandomCommands.forEachSeed(
-                      SEEDS, random -> check(stores, FeatureLevel.supported(), random, brokenRule)))
+      assertThatThrownBy(() ->
+              RandomCommands.forEachSeed(
+                  SEEDS, random -> check(stores, FeatureLevel.supported(), random, brokenRule)))
           .isInstanceOf(AssertionError.class)
           .hasMessageContaining("failed with seed");
     }

@@ -91,11 +91,10 @@ final class GroupRulesTest {
           GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean(), level);
           // Publish to every subject first. Otherwise, a subject's first ID would come after its
           // reserved IDs.
-          SUBJECTS.forEach(
-              subject ->
-                  apply(
-                      new AppendBatch(
-                          List.of(NewMessages.of(subject, ByteString.EMPTY, 0, Map.of(), null)))));
+          SUBJECTS.forEach(subject ->
+              apply(
+                  new AppendBatch(
+                      List.of(NewMessages.of(subject, ByteString.EMPTY, 0, Map.of(), null)))));
           SUBJECTS.forEach(subject -> model.subject(subject).head = store().reader().head(subject));
           Group group =
               group(

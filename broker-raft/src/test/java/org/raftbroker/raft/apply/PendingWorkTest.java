@@ -125,11 +125,10 @@ final class PendingWorkTest {
 
             apply(Command.applyRetention(SUBJECTS, List.of()));
 
-            SUBJECTS.forEach(
-                subject ->
-                    reader
-                        .read(subject, 1, 1 << 20)
-                        .forEach(message -> wanted.remove(subject + "#" + message.id())));
+            SUBJECTS.forEach(subject ->
+                reader
+                    .read(subject, 1, 1 << 20)
+                    .forEach(message -> wanted.remove(subject + "#" + message.id())));
             assertThat(wanted).as("unsettled messages that were removed").isEmpty();
           }
         });
@@ -139,10 +138,9 @@ final class PendingWorkTest {
     List<Group> groups = reader.groupsOf(message.subject());
     return groups.isEmpty()
         || groups.stream()
-            .anyMatch(
-                group ->
-                    MessageFrame.publishedAtMillis(message.frame()) >= group.startMillis()
-                        && reader.cursor(group, message.subject()).unsettled(message.id()) != null);
+            .anyMatch(group ->
+                MessageFrame.publishedAtMillis(message.frame()) >= group.startMillis()
+                    && reader.cursor(group, message.subject()).unsettled(message.id()) != null);
   }
 
   @Test
@@ -286,9 +284,8 @@ final class PendingWorkTest {
           state == null
               || (cursor.isEmpty()
                   && reader.read(subject, 1, 1 << 20).stream()
-                      .allMatch(
-                          message ->
-                              MessageFrame.publishedAtMillis(message.frame()) < group.startMillis())
+                      .allMatch(message ->
+                          MessageFrame.publishedAtMillis(message.frame()) < group.startMillis())
                   && reader.pending(group, subject) == null);
       long own = state == null || hasNothing ? 0 : state.backlog(cursor);
       Pending pending = reader.pending(group, subject);
@@ -444,12 +441,11 @@ final class PendingWorkTest {
     }
     if (kind < 4) {
       return reader.deadLetters(group, "", 0, 1).stream()
-          .map(
-              letter ->
-                  Step.of(
-                      random.nextBoolean() ? Step.Kind.DROP : Step.Kind.RESEND,
-                      new Subject(letter.getSubject()),
-                      letter.getId()))
+          .map(letter ->
+              Step.of(
+                  random.nextBoolean() ? Step.Kind.DROP : Step.Kind.RESEND,
+                  new Subject(letter.getSubject()),
+                  letter.getId()))
           .toList();
     }
     if (reader.pending(group, subject) == null) {

@@ -149,22 +149,20 @@ final class ShardModel {
     logIndex = entry.logIndex();
     // Expire only sessions that were already idle and have no submission in this entry.
     Set<Long> silent = new HashSet<>();
-    origins.forEach(
-        (id, origin) -> {
-          if (nowMillis - origin.lastMillis > 3_600_000) {
-            silent.add(id);
-          }
-        });
+    origins.forEach((id, origin) -> {
+      if (nowMillis - origin.lastMillis > 3_600_000) {
+        silent.add(id);
+      }
+    });
     // Messages that an entry logically deletes are physically removed by later entries.
     unreadable.clear();
-    subjects.forEach(
-        (name, subject) -> {
-          long toId = subject.removableId(defersRemovals());
-          if (subject.removedId < toId) {
-            List<Long> ids = List.copyOf(subject.messages.headMap(toId, true).keySet());
-            unreadable.put(name, new Unreadable(toId, ids, toId >= subject.head));
-          }
-        });
+    subjects.forEach((name, subject) -> {
+      long toId = subject.removableId(defersRemovals());
+      if (subject.removedId < toId) {
+        List<Long> ids = List.copyOf(subject.messages.headMap(toId, true).keySet());
+        unreadable.put(name, new Unreadable(toId, ids, toId >= subject.head));
+      }
+    });
     boolean newcomer = false;
     boolean swept = false;
     List<Outcome> outcomes = new ArrayList<>();
@@ -324,16 +322,15 @@ final class ShardModel {
     for (SubjectModel subject : subjects.values()) {
       subject.indexById.headMap(Long.MAX_VALUE).entrySet().stream()
           .filter(id -> id.getValue() <= upToIndex)
-          .forEach(
-              id -> {
-                subject.archivedId = Math.max(subject.archivedId, id.getKey());
-                if (!isTiered()) {
-                  subject.messages.remove(id.getKey());
-                }
-                if (subject.unarchivedBytesById.remove(id.getKey()) != null) {
-                  subject.archivedMessages++;
-                }
-              });
+          .forEach(id -> {
+            subject.archivedId = Math.max(subject.archivedId, id.getKey());
+            if (!isTiered()) {
+              subject.messages.remove(id.getKey());
+            }
+            if (subject.unarchivedBytesById.remove(id.getKey()) != null) {
+              subject.archivedMessages++;
+            }
+          });
     }
   }
 
@@ -441,12 +438,11 @@ final class ShardModel {
       long toId = count < ids.size() ? ids.get(count) - 1 : each.getValue().toId;
       if (left > 0) {
         left -= each.getValue().isAll ? 1 : Math.max(1, count);
-        removals.add(
-            () -> {
-              SubjectModel subject = subject(each.getKey());
-              subject.removedId = toId;
-              subject.messages.headMap(toId, true).clear();
-            });
+        removals.add(() -> {
+          SubjectModel subject = subject(each.getKey());
+          subject.removedId = toId;
+          subject.messages.headMap(toId, true).clear();
+        });
       }
     }
     for (Expiry expiry : due) {
@@ -514,16 +510,15 @@ final class ShardModel {
     }
     assertBacklog(store, names);
     assertThat(store.view().origins().keySet()).isEqualTo(origins.keySet());
-    origins.forEach(
-        (id, expected) -> {
-          OriginState origin = store.view().origins().getOrDefault(id, OriginState.NEW);
-          assertThat(origin.lastSequence()).isEqualTo(expected.last);
-          assertThat(origin.lastTimeMillis()).isEqualTo(expected.lastMillis);
-          for (long sequence = 1; sequence <= expected.last; sequence++) {
-            assertThat(origin.outcome(sequence))
-                .isEqualTo(sequence > expected.last - 8 ? expected.responses.get(sequence) : null);
-          }
-        });
+    origins.forEach((id, expected) -> {
+      OriginState origin = store.view().origins().getOrDefault(id, OriginState.NEW);
+      assertThat(origin.lastSequence()).isEqualTo(expected.last);
+      assertThat(origin.lastTimeMillis()).isEqualTo(expected.lastMillis);
+      for (long sequence = 1; sequence <= expected.last; sequence++) {
+        assertThat(origin.outcome(sequence))
+            .isEqualTo(sequence > expected.last - 8 ? expected.responses.get(sequence) : null);
+      }
+    });
   }
 
   /**
@@ -537,9 +532,8 @@ final class ShardModel {
     long cutoffMillis = nowMillis - 1_000L * subject.settings.maxAgeSeconds();
     long keptFromId = reader.firstIdAtOrAfter(name, cutoffMillis);
     assertThat(subject.messages.tailMap(subject.firstId).values())
-        .allMatch(
-            message ->
-                (message.getId() < keptFromId) == (message.getPublishedAtMillis() < cutoffMillis));
+        .allMatch(message ->
+            (message.getId() < keptFromId) == (message.getPublishedAtMillis() < cutoffMillis));
   }
 
   /** Checks that the backlog contains every unarchived ID exactly once. */

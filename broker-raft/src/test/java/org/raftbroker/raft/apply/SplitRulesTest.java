@@ -142,12 +142,9 @@ final class SplitRulesTest {
     var settings = LogGroupSettings.newBuilder().addSubjects(">").build();
     store.apply(
         IntStream.rangeClosed(1, 32)
-            .mapToObj(
-                id ->
-                    new ReplaceGroup(
-                        "g" + id,
-                        0,
-                        new Group("g" + id, settings, id, id, id, 1, 0, Progress.NONE)))
+            .mapToObj(id ->
+                new ReplaceGroup(
+                    "g" + id, 0, new Group("g" + id, settings, id, id, id, 1, 0, Progress.NONE)))
             .toArray(Command[]::new));
     store.apply(
         subjectsIn(HashRange.ALL.child(), 65).stream()

@@ -211,14 +211,12 @@ final class ArchivingTest {
     await()
         .atMost(Duration.ofMinutes(2)) // creating tables is slow on a busy machine
         .ignoreExceptions()
-        .until(
-            () ->
-                archive
-                        .create()
-                        .thenCompose(
-                            done -> archive.claim(ARCHIVE_ID, false, FeatureLevel.supported()))
-                        .get()
-                    == null);
+        .until(() ->
+            archive
+                    .create()
+                    .thenCompose(done -> archive.claim(ARCHIVE_ID, false, FeatureLevel.supported()))
+                    .get()
+                == null);
   }
 
   @AfterEach
@@ -283,11 +281,10 @@ final class ArchivingTest {
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () ->
-                  cluster.node("n3").ratis.shards().all().stream()
-                      .map(shard -> shard.status().replica())
-                      .allMatch(half -> !half.isPruning() && half.archive().backlogIds() == 0));
+          .until(() ->
+              cluster.node("n3").ratis.shards().all().stream()
+                  .map(shard -> shard.status().replica())
+                  .allMatch(half -> !half.isPruning() && half.archive().backlogIds() == 0));
       for (Subject subject : subjects) {
         assertThat(archivedSubject(subject).messages()).isEqualTo(6);
         for (long id = 1; id <= 6; id++) {
@@ -380,11 +377,10 @@ final class ArchivingTest {
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () -> {
-                cluster.propose(0, Command.applyRetention(List.of(orders), List.of()));
-                return node.shard(0).reads().describe(orders).join() == null;
-              });
+          .until(() -> {
+            cluster.propose(0, Command.applyRetention(List.of(orders), List.of()));
+            return node.shard(0).reads().describe(orders).join() == null;
+          });
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> catalog.subjects(0, "", 1).isEmpty());
@@ -634,13 +630,12 @@ final class ArchivingTest {
 
       assertThat(positions)
           .hasSize(2)
-          .allSatisfy(
-              at -> {
-                assertThat(at.logIndex()).isEqualTo(log.archive().archivedIndex());
-                assertThat(at.timeMillis()).isPositive();
-                assertThat(at.relationTo(log, at.shard(), at.shard() + 1))
-                    .isEqualTo(LogPosition.Relation.CONTAINED);
-              });
+          .allSatisfy(at -> {
+            assertThat(at.logIndex()).isEqualTo(log.archive().archivedIndex());
+            assertThat(at.timeMillis()).isPositive();
+            assertThat(at.relationTo(log, at.shard(), at.shard() + 1))
+                .isEqualTo(LogPosition.Relation.CONTAINED);
+          });
     } finally {
       stopArchivers();
     }
@@ -829,13 +824,9 @@ final class ArchivingTest {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () ->
-                  node.shard(0).reader().removalsDue(1).isEmpty()
-                      && node.shard(0)
-                          .reader()
-                          .archiveRemovalsDue(null, Long.MAX_VALUE, 1)
-                          .isEmpty());
+          .until(() ->
+              node.shard(0).reader().removalsDue(1).isEmpty()
+                  && node.shard(0).reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
     }
   }
 
@@ -1060,13 +1051,12 @@ final class ArchivingTest {
       await()
           .atMost(ThreeReplicas.TIMEOUT)
           .ignoreExceptions()
-          .until(
-              () -> {
-                node.shard(0).reads().readBarrier().join();
-                ShardReader reader = node.shard(0).reader();
-                // A change of settings adds no messages, but the catalog must still record it.
-                return reader.backlog(reader.archive().archivedIndex(), 1, 1).isEmpty();
-              });
+          .until(() -> {
+            node.shard(0).reads().readBarrier().join();
+            ShardReader reader = node.shard(0).reader();
+            // A change of settings adds no messages, but the catalog must still record it.
+            return reader.backlog(reader.archive().archivedIndex(), 1, 1).isEmpty();
+          });
     }
   }
 

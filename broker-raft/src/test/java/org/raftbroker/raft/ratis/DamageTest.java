@@ -43,23 +43,21 @@ class DamageTest {
 
   @Test
   void rebuildsReplicaFromPeersAfterLogBitFlip() throws Exception {
-    damageIsHealed(
-        data -> {
-          Path segment = newestSegment(data);
-          byte[] bytes = read(segment);
-          bytes[400] ^= 1;
-          write(segment, bytes);
-        });
+    damageIsHealed(data -> {
+      Path segment = newestSegment(data);
+      byte[] bytes = read(segment);
+      bytes[400] ^= 1;
+      write(segment, bytes);
+    });
   }
 
   @Test
   void doesNotRecreateMissingLog() throws Exception {
-    damageIsHealed(
-        data -> {
-          for (Path group : children(data.resolve("raft"))) {
-            delete(group);
-          }
-        });
+    damageIsHealed(data -> {
+      for (Path group : children(data.resolve("raft"))) {
+        delete(group);
+      }
+    });
   }
 
   @ParameterizedTest
@@ -88,7 +86,8 @@ class DamageTest {
 
   private static void overwrite(Path data, String metadataFile, String content) {
     for (Path group : children(data.resolve("raft"))) {
-      write(group.resolve("current").resolve(metadataFile), content.getBytes(StandardCharsets.UTF_8));
+      write(
+          group.resolve("current").resolve(metadataFile), content.getBytes(StandardCharsets.UTF_8));
     }
   }
 
@@ -166,16 +165,15 @@ class DamageTest {
       cluster.place(List.of(ThreeReplicas.IDS));
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () -> {
-                cluster
-                    .node(cluster.awaitLeader(0))
-                    .shard(0)
-                    .transferLeadership(leader)
-                    .exceptionally(why -> "")
-                    .join();
-                return cluster.awaitLeader(0).equals(leader);
-              });
+          .until(() -> {
+            cluster
+                .node(cluster.awaitLeader(0))
+                .shard(0)
+                .transferLeadership(leader)
+                .exceptionally(why -> "")
+                .join();
+            return cluster.awaitLeader(0).equals(leader);
+          });
 
       for (String id : inTurn(leader)) {
         cluster.stop(id);
@@ -222,12 +220,11 @@ class DamageTest {
   private static void awaitHealed(ThreeReplicas cluster, String id) {
     await()
         .atMost(ThreeReplicas.TIMEOUT)
-        .untilAsserted(
-            () -> {
-              assertThat(cluster.node(id).shard(0).status().replica().problem()).isNull();
-              assertThat(cluster.node(id).shard(0).status().replica().role())
-                  .isIn(ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.LEADER);
-            });
+        .untilAsserted(() -> {
+          assertThat(cluster.node(id).shard(0).status().replica().problem()).isNull();
+          assertThat(cluster.node(id).shard(0).status().replica().role())
+              .isIn(ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.LEADER);
+        });
     cluster.awaitSameHead(ORDERS, MESSAGES);
   }
 
@@ -270,10 +267,9 @@ class DamageTest {
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () ->
-                  damaged.shard(0).status().replica().role() == ReplicaStatus.Role.FOLLOWER
-                      && !Files.exists(directory.resolve("n3/quarantine/0")));
+          .until(() ->
+              damaged.shard(0).status().replica().role() == ReplicaStatus.Role.FOLLOWER
+                  && !Files.exists(directory.resolve("n3/quarantine/0")));
       cluster.awaitSameHead(ORDERS, MESSAGES + 1);
       assertThat(damaged.body(ORDERS, 1)).isEqualTo("body-1");
       assertThat(children(directory.resolve("n3/quarantine")))

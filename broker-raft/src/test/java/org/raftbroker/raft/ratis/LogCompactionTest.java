@@ -170,11 +170,10 @@ class LogCompactionTest {
       await()
           .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
-          .until(
-              () -> {
-                alone.writer().writeEmptyEntry().join();
-                return alone.status().replica().snapshotIndex() > 0;
-              });
+          .until(() -> {
+            alone.writer().writeEmptyEntry().join();
+            return alone.status().replica().snapshotIndex() > 0;
+          });
 
       assertThat(alone.status().replica().snapshotIndex()).isGreaterThan(entries * 9L / 10);
     }

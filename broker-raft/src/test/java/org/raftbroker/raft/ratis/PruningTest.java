@@ -153,13 +153,12 @@ class PruningTest {
                 Progress::removed,
                 Progress::stoppedSubjects,
                 Progress::deadLetters)
-            .map(
-                count ->
-                    Stream.of(stores)
-                        .flatMap(store -> store.reader().groups("", 99).stream())
-                        .map(Group::progress)
-                        .mapToLong(count)
-                        .sum());
+            .map(count ->
+                Stream.of(stores)
+                    .flatMap(store -> store.reader().groups("", 99).stream())
+                    .map(Group::progress)
+                    .mapToLong(count)
+                    .sum());
     long subjects = Stream.of(stores).mapToLong(RocksShardStore::subjects).sum();
     return Stream.concat(Stream.of(subjects), ofGroups).toList();
   }

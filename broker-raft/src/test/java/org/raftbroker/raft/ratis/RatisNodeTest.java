@@ -152,11 +152,10 @@ class RatisNodeTest {
       ThreeReplicas.Node node = cluster.node("n3");
       RatisReplica replica = node.ratis.replicas.get(0);
       var stop =
-          new FutureTask<>(
-              () -> {
-                cluster.stop(node.id);
-                return node.id;
-              });
+          new FutureTask<>(() -> {
+            cluster.stop(node.id);
+            return node.id;
+          });
       node.applying.lock();
       try {
         var unused =
@@ -274,12 +273,11 @@ class RatisNodeTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 3, QUICK)) {
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .untilAsserted(
-              () -> {
-                assertThat(cluster.awaitLeader(0)).isEqualTo("n1");
-                assertThat(cluster.awaitLeader(1)).isEqualTo("n2");
-                assertThat(cluster.awaitLeader(2)).isEqualTo("n3");
-              });
+          .untilAsserted(() -> {
+            assertThat(cluster.awaitLeader(0)).isEqualTo("n1");
+            assertThat(cluster.awaitLeader(1)).isEqualTo("n2");
+            assertThat(cluster.awaitLeader(2)).isEqualTo("n3");
+          });
     }
   }
 

@@ -48,14 +48,12 @@ class ReplicaClonerTest {
       long splitIndex = cluster.node("n1").shard(0).reader().split().logIndex();
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () -> {
-                publish(cluster, "n1");
-                // The log is kept only while it is smaller than the store.
-                cluster.propose(0, Command.noOp(64 << 10));
-                return hasDropped(cluster, "n1", splitIndex)
-                    && hasDropped(cluster, "n2", splitIndex);
-              });
+          .until(() -> {
+            publish(cluster, "n1");
+            // The log is kept only while it is smaller than the store.
+            cluster.propose(0, Command.noOp(64 << 10));
+            return hasDropped(cluster, "n1", splitIndex) && hasDropped(cluster, "n2", splitIndex);
+          });
 
       cluster.place(TWO_SHARDS);
       cluster.start("n3");
@@ -81,13 +79,11 @@ class ReplicaClonerTest {
       long splitIndex = cluster.node("n1").shard(0).reader().split().logIndex();
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () -> {
-                publish(cluster, "n1");
-                return cluster.running().stream()
-                    .allMatch(
-                        node -> node.shard(1).status().replica().snapshotIndex() > splitIndex);
-              });
+          .until(() -> {
+            publish(cluster, "n1");
+            return cluster.running().stream()
+                .allMatch(node -> node.shard(1).status().replica().snapshotIndex() > splitIndex);
+          });
 
       cluster.place(TWO_SHARDS);
       cluster.start("n3");
@@ -132,13 +128,12 @@ class ReplicaClonerTest {
       await()
           .during(Duration.ofSeconds(3))
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () -> {
-                parent.writer().writeEmptyEntry().join();
-                return parent.status().replica().appliedIndex()
-                        > splitIndex + SHORT_LOG.snapshotEveryEntries()
-                    && parent.status().replica().snapshotIndex() < splitIndex;
-              });
+          .until(() -> {
+            parent.writer().writeEmptyEntry().join();
+            return parent.status().replica().appliedIndex()
+                    > splitIndex + SHORT_LOG.snapshotEveryEntries()
+                && parent.status().replica().snapshotIndex() < splitIndex;
+          });
 
       assertThat(parent.reader().split().isConfirmed()).isFalse();
     }

@@ -116,10 +116,9 @@ class ReplicaMovesTest {
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(
-              () ->
-                  empty.shard(0).status().replica().role() == Role.FOLLOWER
-                      || empty.shard(0).status().replica().role() == Role.LEADER);
+          .until(() ->
+              empty.shard(0).status().replica().role() == Role.FOLLOWER
+                  || empty.shard(0).status().replica().role() == Role.LEADER);
       cluster.awaitVoters(0, "n1", "n2", "n3");
       cluster.awaitSameHead(ORDERS, MESSAGES);
       publishMore(cluster, lost);

@@ -80,12 +80,11 @@ class ReturningReplicaTest {
 
       await()
           .atMost(TIMEOUT)
-          .until(
-              () -> {
-                cluster.propose(0, Command.noOp(BODY_BYTES));
-                return cluster.running().stream()
-                    .allMatch(node -> node.firstIndex(0) > missed && retainedBytes(node) == 0);
-              });
+          .until(() -> {
+            cluster.propose(0, Command.noOp(BODY_BYTES));
+            return cluster.running().stream()
+                .allMatch(node -> node.firstIndex(0) > missed && retainedBytes(node) == 0);
+          });
       publish(cluster, 1);
       cluster.start("n3");
 
@@ -202,11 +201,10 @@ class ReturningReplicaTest {
   private void publishUntilRetained(ThreeReplicas cluster) {
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              publish(cluster, 2);
-              return cluster.running().stream().allMatch(node -> retainedBytes(node) > MIB);
-            });
+        .until(() -> {
+          publish(cluster, 2);
+          return cluster.running().stream().allMatch(node -> retainedBytes(node) > MIB);
+        });
   }
 
   private void publish(ThreeReplicas cluster, int messages) {

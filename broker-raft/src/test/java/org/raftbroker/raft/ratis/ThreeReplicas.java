@@ -123,11 +123,9 @@ final class ThreeReplicas implements AutoCloseable {
   /** Sets the placement of replicas on all nodes, including those that start later. */
   void place(List<List<String>> placements) {
     SortedMap<String, ClusterMember> members = new TreeMap<>();
-    addressById.forEach(
-        (id, address) ->
-            members.put(
-                id,
-                new ClusterMember(id, address, address, address, "", ClusterMember.State.ACTIVE)));
+    addressById.forEach((id, address) ->
+        members.put(
+            id, new ClusterMember(id, address, address, address, "", ClusterMember.State.ACTIVE)));
     map =
         ClusterMap.of(placements.get(0).size(), placements.size(), members.values())
             .withPlacements(placements)
@@ -156,19 +154,15 @@ final class ThreeReplicas implements AutoCloseable {
   void awaitVoters(int shard, String... ids) {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              assertThat(running().get(0).ratis.settledVoters(shard))
-                  .containsExactlyInAnyOrder(ids);
-              assertThat(
-                      running().stream()
-                          .filter(
-                              n ->
-                                  n.shard(shard).status().replica().role()
-                                      != ReplicaStatus.Role.ABSENT)
-                          .map(n -> n.id))
-                  .containsExactlyInAnyOrder(ids);
-            });
+        .untilAsserted(() -> {
+          assertThat(running().get(0).ratis.settledVoters(shard)).containsExactlyInAnyOrder(ids);
+          assertThat(
+                  running().stream()
+                      .filter(n ->
+                          n.shard(shard).status().replica().role() != ReplicaStatus.Role.ABSENT)
+                      .map(n -> n.id))
+              .containsExactlyInAnyOrder(ids);
+        });
   }
 
   /** Stops a node without handing over leadership. */

@@ -116,15 +116,13 @@ final class OtherReplicasTest {
   private String ask() {
     List<String> responded = new ArrayList<>();
     return replicas
-        .ask(
-            reads ->
-                reads
-                    .readBarrier()
-                    .thenApply(
-                        done -> {
-                          responded.add(asked.get(asked.size() - 1));
-                          return responded.get(0);
-                        }))
+        .ask(reads ->
+            reads
+                .readBarrier()
+                .thenApply(done -> {
+                  responded.add(asked.get(asked.size() - 1));
+                  return responded.get(0);
+                }))
         .join();
   }
 

@@ -47,11 +47,10 @@ final class ReplicaHealthTest {
     assertThat(health.request("n4").getHeldBack()).isTrue();
 
     await()
-        .untilAsserted(
-            () -> {
-              health.check();
-              assertThat(health.request("n4").getHeldBack()).isFalse();
-            });
+        .untilAsserted(() -> {
+          health.check();
+          assertThat(health.request("n4").getHeldBack()).isFalse();
+        });
   }
 
   private static final class Leader implements ReplicaHealth.Replica {

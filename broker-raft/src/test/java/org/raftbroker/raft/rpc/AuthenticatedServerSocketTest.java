@@ -24,11 +24,10 @@ class AuthenticatedServerSocketTest {
     await()
         .atMost(Duration.ofMinutes(2)) // for all rounds, which start 1,000 threads
         .pollInterval(Duration.ofNanos(1))
-        .until(
-            () -> {
-              connectAndClose();
-              return rounds.incrementAndGet() == 500;
-            });
+        .until(() -> {
+          connectAndClose();
+          return rounds.incrementAndGet() == 500;
+        });
   }
 
   private static void connectAndClose() throws IOException {

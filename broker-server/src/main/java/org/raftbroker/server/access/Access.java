@@ -56,13 +56,12 @@ public final class Access {
     boolean wasConfirmed =
         policy.isConfirmed(); // before the lookup, which could find a revoked key
     return identify(authorization, holder, address)
-        .thenApply(
-            caller -> {
-              if (!caller.principal().isUnrestricted()) {
-                requirePolicy(wasConfirmed);
-              }
-              return caller;
-            });
+        .thenApply(caller -> {
+          if (!caller.principal().isUnrestricted()) {
+            requirePolicy(wasConfirmed);
+          }
+          return caller;
+        });
   }
 
   /**

@@ -92,10 +92,9 @@ public final class CurrentPolicy {
       throw unknown();
     }
     return editor
-        .changeLinearizably(
-            map ->
-                map.withAccessPolicy(
-                    PolicyChange.apply(Policy.decode(map.accessPolicy()), change).toByteString()))
+        .changeLinearizably(map ->
+            map.withAccessPolicy(
+                PolicyChange.apply(Policy.decode(map.accessPolicy()), change).toByteString()))
         .thenApply(changed -> editor.current().get().version());
   }
 

@@ -160,13 +160,12 @@ final class Issuer {
     boolean isEmailUnverified = String.valueOf(claims.getClaim("email_verified")).equals("false");
     claims
         .getClaims()
-        .forEach(
-            (claim, value) -> {
-              if (!JWTClaimsSet.getRegisteredNames().contains(claim)
-                  && !(claim.equals("email") && isEmailUnverified)) {
-                addNames(config.name() + "." + escape(claim), value, names);
-              }
-            });
+        .forEach((claim, value) -> {
+          if (!JWTClaimsSet.getRegisteredNames().contains(claim)
+              && !(claim.equals("email") && isEmailUnverified)) {
+            addNames(config.name() + "." + escape(claim), value, names);
+          }
+        });
     return Principal.named(names, claims.getExpirationTime().toInstant().toEpochMilli());
   }
 

@@ -95,13 +95,12 @@ public final class Tokens {
     return () -> {
       var unused =
           principal(token, "open streams")
-              .whenComplete(
-                  (principal, failure) -> {
-                    if (failure != null
-                        && BrokerException.reasonOf(failure) == Reason.CREDENTIAL_INVALID) {
-                      isWithdrawn.set(true);
-                    }
-                  });
+              .whenComplete((principal, failure) -> {
+                if (failure != null
+                    && BrokerException.reasonOf(failure) == Reason.CREDENTIAL_INVALID) {
+                  isWithdrawn.set(true);
+                }
+              });
       return isWithdrawn.get();
     };
   }

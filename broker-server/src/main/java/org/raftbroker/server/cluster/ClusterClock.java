@@ -301,10 +301,8 @@ public final class ClusterClock implements InstantSource {
     long askedNanos = nanoClock.getAsLong();
     List<CompletableFuture<Response>> calls =
         members.stream()
-            .map(
-                id ->
-                    ask.apply(id)
-                        .thenApply(reading -> new Response(reading, nanoClock.getAsLong())))
+            .map(id ->
+                ask.apply(id).thenApply(reading -> new Response(reading, nanoClock.getAsLong())))
             .toList();
     List<Response> responses = new ArrayList<>();
     for (CompletableFuture<Response> call : calls) {

@@ -70,11 +70,10 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
     var unused =
         current
             .newerThan(request.getAfterVersion(), timeoutMillis)
-            .thenAccept(
-                known -> {
-                  response.onNext(reply(known, request.getAfterVersion()));
-                  response.onCompleted();
-                });
+            .thenAccept(known -> {
+              response.onNext(reply(known, request.getAfterVersion()));
+              response.onCompleted();
+            });
   }
 
   @Override
@@ -100,15 +99,14 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   }
 
   private <T> void onDisk(Callable<T> call, StreamObserver<T> response) {
-    recovery.executor.execute(
-        () -> {
-          try {
-            response.onNext(call.call());
-            response.onCompleted();
-          } catch (Exception e) {
-            response.onError(Status.ABORTED.withDescription(e.toString()).asException());
-          }
-        });
+    recovery.executor.execute(() -> {
+      try {
+        response.onNext(call.call());
+        response.onCompleted();
+      } catch (Exception e) {
+        response.onError(Status.ABORTED.withDescription(e.toString()).asException());
+      }
+    });
   }
 
   private static MapVersion reply(CurrentMap.Versioned known, long afterVersion) {

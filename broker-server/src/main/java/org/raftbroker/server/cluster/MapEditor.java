@@ -54,14 +54,13 @@ public record MapEditor(
                 return map;
               }
             })
-        .thenApply(
-            changed -> {
-              BrokerException rejection = lastRejection.get();
-              if (rejection != null) {
-                throw rejection;
-              }
-              return changed;
-            });
+        .thenApply(changed -> {
+          BrokerException rejection = lastRejection.get();
+          if (rejection != null) {
+            throw rejection;
+          }
+          return changed;
+        });
   }
 
   private CompletableFuture<ClusterMap> attempt(UnaryOperator<ClusterMap> change, int left) {
@@ -77,23 +76,22 @@ public record MapEditor(
     // was applied to the latest version.
     return submit
         .apply(Command.replaceClusterMap(before.version(), changed.encode()))
-        .thenCompose(
-            version -> {
-              if (version != 0) {
-                current.offer(version, changed);
-                return CompletableFuture.completedFuture(changed);
-              }
-              if (left == 1) {
-                return CompletableFuture.failedFuture(
-                    new BrokerException(
-                        Reason.CONFLICT,
-                        "the update repeatedly conflicted with concurrent changes to the"
-                            + " cluster map; retry later"));
-              }
-              return current
-                  .newerThan(before.version(), PROPAGATION_TIMEOUT_MILLIS)
-                  .thenCompose(newer -> attempt(change, left - 1));
-            });
+        .thenCompose(version -> {
+          if (version != 0) {
+            current.offer(version, changed);
+            return CompletableFuture.completedFuture(changed);
+          }
+          if (left == 1) {
+            return CompletableFuture.failedFuture(
+                new BrokerException(
+                    Reason.CONFLICT,
+                    "the update repeatedly conflicted with concurrent changes to the"
+                        + " cluster map; retry later"));
+          }
+          return current
+              .newerThan(before.version(), PROPAGATION_TIMEOUT_MILLIS)
+              .thenCompose(newer -> attempt(change, left - 1));
+        });
   }
 
   /**

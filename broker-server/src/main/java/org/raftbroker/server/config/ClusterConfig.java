@@ -87,11 +87,10 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
   private static Address address(
       ConfigSection section, String key, String place, Map<String, String> placeByAddress) {
     return optionalAddress(section, key, place, placeByAddress)
-        .orElseGet(
-            () -> {
-              section.problem(key, "missing; specify it as host:port");
-              return Addresses.NONE;
-            });
+        .orElseGet(() -> {
+          section.problem(key, "missing; specify it as host:port");
+          return Addresses.NONE;
+        });
   }
 
   private static Optional<Address> optionalAddress(

@@ -76,11 +76,10 @@ final class ConfigReading {
         environment
             .value(path)
             .map(text -> new Found(path.variable(), path.variable(), text))
-            .or(
-                () ->
-                    node != null && node.kind() == YamlNode.Kind.VALUE
-                        ? Optional.of(new Found(line(node), where(path, node), node.text()))
-                        : Optional.empty());
+            .or(() ->
+                node != null && node.kind() == YamlNode.Kind.VALUE
+                    ? Optional.of(new Found(line(node), where(path, node), node.text()))
+                    : Optional.empty());
     found.ifPresentOrElse(value -> foundByPath.put(path, value), () -> checkKind(key));
     return found;
   }
@@ -106,13 +105,12 @@ final class ConfigReading {
 
   /** Reports file keys and environment variables that no configuration record has read. */
   void reportUnknown() {
-    file.forEach(
-        (path, node) -> {
-          KeyPath section = path.parent();
-          if (section != null && isRead(section) && !known.containsKey(path)) {
-            problems.add(unknown(section, path.name(), node));
-          }
-        });
+    file.forEach((path, node) -> {
+      KeyPath section = path.parent();
+      if (section != null && isRead(section) && !known.containsKey(path)) {
+        problems.add(unknown(section, path.name(), node));
+      }
+    });
     environment.reportUnknown(List.copyOf(known.values()), problems);
   }
 
@@ -133,12 +131,11 @@ final class ConfigReading {
     String remedy =
         Suggestions.to(key, siblings)
             .map(nearest -> "did you mean " + section.key(nearest) + "?")
-            .or(
-                () ->
-                    known.keySet().stream()
-                        .filter(path -> Suggestions.isSame(key, path.name()))
-                        .findFirst()
-                        .map(path -> "did you mean " + path + "?"))
+            .or(() ->
+                known.keySet().stream()
+                    .filter(path -> Suggestions.isSame(key, path.name()))
+                    .findFirst()
+                    .map(path -> "did you mean " + path + "?"))
             .orElse(
                 "known "
                     + (section.text().isEmpty() ? "sections" : "in " + section)

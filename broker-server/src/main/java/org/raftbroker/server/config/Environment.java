@@ -33,14 +33,13 @@ final class Environment {
   private final Set<String> used = new HashSet<>();
 
   Environment(Map<String, String> environment) {
-    environment.forEach(
-        (name, value) -> {
-          // Ignore empty variables, because Compose files and manifests use an empty string for
-          // "unset".
-          if (name.startsWith(KeyPath.VARIABLE_PREFIX) && !value.isEmpty()) {
-            valueByName.put(name, value);
-          }
-        });
+    environment.forEach((name, value) -> {
+      // Ignore empty variables, because Compose files and manifests use an empty string for
+      // "unset".
+      if (name.startsWith(KeyPath.VARIABLE_PREFIX) && !value.isEmpty()) {
+        valueByName.put(name, value);
+      }
+    });
   }
 
   Optional<String> value(KeyPath path) {
@@ -57,15 +56,14 @@ final class Environment {
 
   /** Reports variables that neither the configuration nor logging uses. */
   void reportUnknown(List<KnownKey> known, Problems problems) {
-    valueByName.forEach(
-        (name, value) -> {
-          List<String> logValues = LOG_VARIABLES.get(name);
-          if (logValues != null) {
-            checkLogVariable(name, value, logValues, problems);
-          } else if (!used.contains(name) && !SERVICE_LINK.matcher(name).matches()) {
-            problems.add(unknown(name, known));
-          }
-        });
+    valueByName.forEach((name, value) -> {
+      List<String> logValues = LOG_VARIABLES.get(name);
+      if (logValues != null) {
+        checkLogVariable(name, value, logValues, problems);
+      } else if (!used.contains(name) && !SERVICE_LINK.matcher(name).matches()) {
+        problems.add(unknown(name, known));
+      }
+    });
   }
 
   private static void checkLogVariable(

@@ -14,9 +14,8 @@ final class Suggestions {
   static Optional<String> to(String typed, Collection<String> candidates) {
     String from = letters(typed);
     return candidates.stream()
-        .filter(
-            candidate ->
-                EditDistance.between(from, letters(candidate)) <= letters(candidate).length() / 3)
+        .filter(candidate ->
+            EditDistance.between(from, letters(candidate)) <= letters(candidate).length() / 3)
         .min(
             Comparator.comparingInt(
                     (String candidate) -> EditDistance.between(from, letters(candidate)))

@@ -11,14 +11,13 @@ final class ValueFormat {
     value
         .codePoints()
         .limit(MAX_CHARS)
-        .forEach(
-            c -> {
-              if (Character.isISOControl(c)) {
-                shown.append(String.format("\\u%04x", c));
-              } else {
-                shown.appendCodePoint(c);
-              }
-            });
+        .forEach(c -> {
+          if (Character.isISOControl(c)) {
+            shown.append(String.format("\\u%04x", c));
+          } else {
+            shown.appendCodePoint(c);
+          }
+        });
     boolean isCut = value.codePointCount(0, value.length()) > MAX_CHARS;
     return shown.append(isCut ? "…\"" : "\"").toString();
   }

@@ -200,19 +200,16 @@ record Api(LocalNodeClient node, OtherNodes others) {
       }
     }
     Map<String, Optional<A>> received = new TreeMap<>();
-    responses.forEach(
-        (id, response) ->
-            received.put(
-                id,
-                response.thenApply(Optional::of).exceptionally(silent -> Optional.empty()).join()));
+    responses.forEach((id, response) ->
+        received.put(
+            id, response.thenApply(Optional::of).exceptionally(silent -> Optional.empty()).join()));
     return received;
   }
 
   private static <A extends Message> String json(Map<String, Optional<A>> responses) {
     StringJoiner json = new StringJoiner(",", "{", "}");
-    responses.forEach(
-        (id, response) ->
-            json.add(Json.write(id) + ":" + response.map(Json::write).orElse("null")));
+    responses.forEach((id, response) ->
+        json.add(Json.write(id) + ":" + response.map(Json::write).orElse("null")));
     return json.toString();
   }
 

@@ -95,9 +95,8 @@ public final class GrpcServer {
         broker,
         List.of(admin.definition(limits, loops, observer)),
         Stream.of(peers.definition(), cluster.bindService())
-            .map(
-                service ->
-                    ServerInterceptors.intercept(service, new PeersOnly(credentials, observer)))
+            .map(service ->
+                ServerInterceptors.intercept(service, new PeersOnly(credentials, observer)))
             .toList(),
         credentials.node().certificates(),
         access,

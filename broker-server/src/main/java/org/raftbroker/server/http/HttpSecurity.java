@@ -34,24 +34,21 @@ public record HttpSecurity(SslContext tls, Access access) {
     return (isApi
             ? access.authenticate(authorization, null, request.address())
             : access.authenticateScrape(authorization, request.address()))
-        .whenComplete(
-            (caller, failure) -> {
-              if (failure != null) {
-                access
-                    .audit()
-                    .authenticationFailed(request.address(), isApi ? "/api" : "/metrics", failure);
-              }
-            })
-        .thenAccept(
-            caller -> {
-              request.authenticate(caller.client());
-              if (!isApi) {
-                caller.require(Action.MONITOR, SubjectPattern.ALL);
-              }
-            })
-        .handle(
-            (allowed, failure) ->
-                Optional.ofNullable(failure).map(cause -> rejection(cause, isApi)));
+        .whenComplete((caller, failure) -> {
+          if (failure != null) {
+            access
+                .audit()
+                .authenticationFailed(request.address(), isApi ? "/api" : "/metrics", failure);
+          }
+        })
+        .thenAccept(caller -> {
+          request.authenticate(caller.client());
+          if (!isApi) {
+            caller.require(Action.MONITOR, SubjectPattern.ALL);
+          }
+        })
+        .handle((allowed, failure) ->
+            Optional.ofNullable(failure).map(cause -> rejection(cause, isApi)));
   }
 
   private static Response rejection(Throwable failure, boolean asJson) {

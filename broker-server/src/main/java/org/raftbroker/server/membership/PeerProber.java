@@ -112,36 +112,33 @@ public final class PeerProber {
     var unused =
         CompletableFuture.completedFuture(target)
             .thenCompose(probe)
-            .thenAccept(
-                response ->
-                    addresses.responded(
-                        target,
-                        responder(target, response),
-                        response.getBootstrapped() && !response.getJoining()))
-            .whenComplete(
-                (done, failure) -> {
-                  if (failure != null) {
-                    String where = endpoint.equals(target.grpc()) ? "" : " (" + endpoint + ")";
-                    addresses.failed(target, rootMessage(failure) + where);
-                  }
-                  // Also after a response, which may have come from another node.
-                  addresses.moveOnFrom(target.grpc(), endpoint);
-                  probing.remove(target);
-                });
+            .thenAccept(response ->
+                addresses.responded(
+                    target,
+                    responder(target, response),
+                    response.getBootstrapped() && !response.getJoining()))
+            .whenComplete((done, failure) -> {
+              if (failure != null) {
+                String where = endpoint.equals(target.grpc()) ? "" : " (" + endpoint + ")";
+                addresses.failed(target, rootMessage(failure) + where);
+              }
+              // Also after a response, which may have come from another node.
+              addresses.moveOnFrom(target.grpc(), endpoint);
+              probing.remove(target);
+            });
   }
 
   /** Returns the node that responded. Versions before 1.3 do not report their addresses. */
   private static Member responder(Member target, BootstrapResponse response) {
     return Member.of(response.getMemberMap())
-        .orElseGet(
-            () ->
-                new Member(
-                    response.getMemberId(),
-                    target.grpc(),
-                    target.raft(),
-                    target.http(),
-                    target.gossip(),
-                    response.getDisk()));
+        .orElseGet(() ->
+            new Member(
+                response.getMemberId(),
+                target.grpc(),
+                target.raft(),
+                target.http(),
+                target.gossip(),
+                response.getDisk()));
   }
 
   private static String rootMessage(Throwable failure) {

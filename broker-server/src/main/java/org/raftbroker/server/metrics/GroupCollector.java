@@ -85,25 +85,23 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
     MetricSnapshots.Builder all = MetricSnapshots.builder();
     for (Series gauge : GAUGES) {
       GaugeSnapshot.Builder snapshot = GaugeSnapshot.builder().name(gauge.name).help(gauge.help);
-      states.forEach(
-          (labels, state) ->
-              snapshot.dataPoint(
-                  GaugeDataPointSnapshot.builder()
-                      .labels(labels)
-                      .value(gauge.value.applyAsDouble(state))
-                      .build()));
+      states.forEach((labels, state) ->
+          snapshot.dataPoint(
+              GaugeDataPointSnapshot.builder()
+                  .labels(labels)
+                  .value(gauge.value.applyAsDouble(state))
+                  .build()));
       all.metricSnapshot(snapshot.build());
     }
     for (Series counter : COUNTERS) {
       CounterSnapshot.Builder snapshot =
           CounterSnapshot.builder().name(counter.name).help(counter.help);
-      states.forEach(
-          (labels, state) ->
-              snapshot.dataPoint(
-                  CounterDataPointSnapshot.builder()
-                      .labels(labels)
-                      .value(counter.value.applyAsDouble(state))
-                      .build()));
+      states.forEach((labels, state) ->
+          snapshot.dataPoint(
+              CounterDataPointSnapshot.builder()
+                  .labels(labels)
+                  .value(counter.value.applyAsDouble(state))
+                  .build()));
       all.metricSnapshot(snapshot.build());
     }
     return all.build();

@@ -63,11 +63,10 @@ record ShardCollector(Shards shards) implements MultiCollector {
           new Metric(
               "broker_catch_up_remaining_seconds",
               "Estimated time to catch up; +Inf if the replica is not gaining on the leader",
-              catchUp(
-                  progress ->
-                      progress.remainingSeconds() < 0
-                          ? Double.POSITIVE_INFINITY
-                          : progress.remainingSeconds())),
+              catchUp(progress ->
+                  progress.remainingSeconds() < 0
+                      ? Double.POSITIVE_INFINITY
+                      : progress.remainingSeconds())),
           new Metric(
               "broker_store_bytes", "Size of the shard's store on disk", ReplicaStatus::storeBytes),
           new Metric(

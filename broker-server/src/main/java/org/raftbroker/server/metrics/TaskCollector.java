@@ -34,13 +34,9 @@ record TaskCollector(BackgroundTasks tasks) implements MultiCollector {
 
   private static GaugeSnapshot gauge(String name, String help, Map<String, Double> valueByTask) {
     GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name(name).help(help);
-    valueByTask.forEach(
-        (task, value) ->
-            gauge.dataPoint(
-                GaugeDataPointSnapshot.builder()
-                    .labels(Labels.of("task", task))
-                    .value(value)
-                    .build()));
+    valueByTask.forEach((task, value) ->
+        gauge.dataPoint(
+            GaugeDataPointSnapshot.builder().labels(Labels.of("task", task)).value(value).build()));
     return gauge.build();
   }
 }

@@ -58,9 +58,8 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     inProgress++;
     var unused =
         submit(request)
-            .whenComplete(
-                (outcomes, failure) ->
-                    loop.execute(() -> reply(response(request.getCall(), outcomes, failure))));
+            .whenComplete((outcomes, failure) ->
+                loop.execute(() -> reply(response(request.getCall(), outcomes, failure))));
     call.request(1);
   }
 

@@ -70,12 +70,11 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
 
   /** Sends a frame to the peer. Thread-safe. */
   private void send(LinkResponse.Builder frame) {
-    loop.execute(
-        () -> {
-          if (!closed) {
-            call.sendMessage(frame.build());
-          }
-        });
+    loop.execute(() -> {
+      if (!closed) {
+        call.sendMessage(frame.build());
+      }
+    });
   }
 
   @Override
@@ -85,13 +84,12 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
 
   /** Ends the stream. Thread-safe. */
   void end(Status status) {
-    loop.execute(
-        () -> {
-          if (!closed) {
-            onCancel();
-            call.close(status, new Metadata());
-          }
-        });
+    loop.execute(() -> {
+      if (!closed) {
+        onCancel();
+        call.close(status, new Metadata());
+      }
+    });
   }
 
   @Override

@@ -105,11 +105,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         shard,
         query ->
             ask(memberId, PeerGrpc.getAskMethod(), query, config.readTimeout())
-                .thenApply(
-                    result -> {
-                      shardCounts.accept(result.getShards());
-                      return result;
-                    }));
+                .thenApply(result -> {
+                  shardCounts.accept(result.getShards());
+                  return result;
+                }));
   }
 
   /**

@@ -120,14 +120,13 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
   private <T extends @Nullable Object> CompletableFuture<T> ask(
       ReplicaQuery.Builder query, Function<ReplicaResult, T> value) {
     return peer.apply(query.build())
-        .thenApply(
-            response -> {
-              reject(response);
-              if (response.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
-                throw new PeerException("a peer sent an unrecognized response");
-              }
-              return value.apply(response);
-            });
+        .thenApply(response -> {
+          reject(response);
+          if (response.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
+            throw new PeerException("a peer sent an unrecognized response");
+          }
+          return value.apply(response);
+        });
   }
 
   private static void reject(ReplicaResult response) {

@@ -137,30 +137,28 @@ public final class PeerService {
         dispatchers
             .get(query.getShard())
             .ask(query)
-            .thenAccept(
-                reply -> {
-                  response.onNext(reply);
-                  response.onCompleted();
-                });
+            .thenAccept(reply -> {
+              response.onNext(reply);
+              response.onCompleted();
+            });
   }
 
   private void ask(ReplicaQuery query, StreamObserver<ReplicaResult> response) {
     var unused =
         responses
             .reply(query)
-            .whenComplete(
-                (reply, failure) -> {
-                  if (failure == null) {
-                    response.onNext(reply);
-                    response.onCompleted();
-                  } else {
-                    log.atError().setCause(failure).log("a peer's request failed unexpectedly");
-                    response.onError(
-                        Status.INTERNAL
-                            .withDescription("internal error; see this node's log for the cause")
-                            .asRuntimeException());
-                  }
-                });
+            .whenComplete((reply, failure) -> {
+              if (failure == null) {
+                response.onNext(reply);
+                response.onCompleted();
+              } else {
+                log.atError().setCause(failure).log("a peer's request failed unexpectedly");
+                response.onError(
+                    Status.INTERNAL
+                        .withDescription("internal error; see this node's log for the cause")
+                        .asRuntimeException());
+              }
+            });
   }
 
   /**
@@ -178,16 +176,15 @@ public final class PeerService {
       var unused =
           broadcast
               .deliverLocally(hop)
-              .whenComplete(
-                  (reached, failure) -> {
-                    if (failure != null) {
-                      response.onError(failure);
-                      return;
-                    }
-                    response.onNext(
-                        BroadcastResponse.newBuilder().setAck(true).setReached(reached).build());
-                    response.onCompleted();
-                  });
+              .whenComplete((reached, failure) -> {
+                if (failure != null) {
+                  response.onError(failure);
+                  return;
+                }
+                response.onNext(
+                    BroadcastResponse.newBuilder().setAck(true).setReached(reached).build());
+                response.onCompleted();
+              });
     } catch (BrokerException rejection) {
       response.onError(
           Status.INVALID_ARGUMENT.withDescription(rejection.getMessage()).asRuntimeException());

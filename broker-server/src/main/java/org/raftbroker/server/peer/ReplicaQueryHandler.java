@@ -36,13 +36,12 @@ record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards)
       reply = CompletableFuture.failedFuture(rejection);
     }
     return reply
-        .exceptionallyCompose(
-            failure -> {
-              Throwable cause = Failures.unwrap(failure);
-              return cause instanceof BrokerException rejection
-                  ? CompletableFuture.completedFuture(ReplicaFormat.rejection(rejection))
-                  : CompletableFuture.failedFuture(failure);
-            })
+        .exceptionallyCompose(failure -> {
+          Throwable cause = Failures.unwrap(failure);
+          return cause instanceof BrokerException rejection
+              ? CompletableFuture.completedFuture(ReplicaFormat.rejection(rejection))
+              : CompletableFuture.failedFuture(failure);
+        })
         .thenApply(result -> result.toBuilder().setShards(shards.layout().count()).build());
   }
 

@@ -262,10 +262,9 @@ public final class ClusterRecovery {
     // splits.
     Optional<ShardRecovery> point =
         plan.getShardsList().stream()
-            .filter(
-                shard ->
-                    shard.getSource() == Source.BACKUP
-                        && (isStagedLocally(shard) || plan.getClusterId().isEmpty()))
+            .filter(shard ->
+                shard.getSource() == Source.BACKUP
+                    && (isStagedLocally(shard) || plan.getClusterId().isEmpty()))
             .findFirst();
     if (point.isPresent() && config.from().isEmpty()) {
       throw new BackupException(

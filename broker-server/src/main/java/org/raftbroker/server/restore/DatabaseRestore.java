@@ -109,10 +109,9 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
    */
   private static Snapshot newest(List<Snapshot> snapshots, HashRange range) {
     return snapshots.stream()
-        .filter(
-            snapshot ->
-                snapshot.range().modulus() <= range.modulus()
-                    && range.number() % snapshot.range().modulus() == snapshot.range().number())
+        .filter(snapshot ->
+            snapshot.range().modulus() <= range.modulus()
+                && range.number() % snapshot.range().modulus() == snapshot.range().number())
         .max(Comparator.comparingLong(Snapshot::takenAtMillis))
         .orElse(new Snapshot(range, 0, List.of()));
   }

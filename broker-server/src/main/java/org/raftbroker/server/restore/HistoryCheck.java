@@ -122,9 +122,8 @@ public final class HistoryCheck {
     if (!fence.isEmpty()) {
       shards
           .all()
-          .forEach(
-              shard ->
-                  shard.admission().fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, fence)));
+          .forEach(shard ->
+              shard.admission().fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, fence)));
       // Without an archive ID, the databases may be another cluster's, and a restart can correct
       // that.
       if (current.fence().isEmpty() && !current.archiveId().isEmpty()) {
@@ -193,13 +192,11 @@ public final class HistoryCheck {
     // The barriers follow the reads, because a leader may have advanced the databases in between.
     List<ReplicatedShard> current = ReadBarriers.await(open, waiter);
     for (ReplicatedShard shard : current) {
-      positions.forEach(
-          position ->
-              adopt(
-                  explain(
-                      position,
-                      position.relationTo(
-                          shard.reader(), shard.number(), shards.layout().first()))));
+      positions.forEach(position ->
+          adopt(
+              explain(
+                  position,
+                  position.relationTo(shard.reader(), shard.number(), shards.layout().first()))));
     }
     if (failed == null && fence.isEmpty()) {
       try {
@@ -225,9 +222,8 @@ public final class HistoryCheck {
           .reader()
           .retention()
           .recoveries()
-          .forEach(
-              recovery ->
-                  databases.catalog().recoveryTables().discardSnapshots(shard.range(), recovery));
+          .forEach(recovery ->
+              databases.catalog().recoveryTables().discardSnapshots(shard.range(), recovery));
       verified.add(shard.number());
     }
   }

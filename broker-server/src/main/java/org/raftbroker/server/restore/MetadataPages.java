@@ -93,13 +93,12 @@ final class MetadataPages {
   /** Passes the cursors of new groups to a consumer, including those that their start implies. */
   static void readCursors(ShardReader reader, List<Group> groups, Consumer<Row> rows) {
     MetadataPages scan = new MetadataPages(reader, groups, page -> {});
-    scan.forEachSubject(
-        (group, subject) -> {
-          Cursor cursor = scan.cursor(group, subject);
-          if (!cursor.isEmpty()) {
-            rows.accept(cursorRow(subject, cursor).setOwner(group.epoch()).build());
-          }
-        });
+    scan.forEachSubject((group, subject) -> {
+      Cursor cursor = scan.cursor(group, subject);
+      if (!cursor.isEmpty()) {
+        rows.accept(cursorRow(subject, cursor).setOwner(group.epoch()).build());
+      }
+    });
   }
 
   private void readAll() {

@@ -372,10 +372,9 @@ public final class MetadataSnapshots implements ApplyListener {
             .filter(saved -> saved.range().number() == shard.number())
             .map(Snapshot::takenAtMillis)
             .max(Long::compare)
-            .ifPresent(
-                millis ->
-                    monitor.onEarlierOutcome(
-                        Duration.ofMillis(Math.max(0, clockMillis.getAsLong() - millis))));
+            .ifPresent(millis ->
+                monitor.onEarlierOutcome(
+                    Duration.ofMillis(Math.max(0, clockMillis.getAsLong() - millis))));
         knowsSavedAge = true;
       }
       term = shard.status().leadingTerm();
@@ -434,12 +433,11 @@ public final class MetadataSnapshots implements ApplyListener {
       // A recent millisecond may get more entries.
       pending =
           taken
-              .map(
-                  cut ->
-                      new Pending(
-                          cut.snapshot(),
-                          cut.logMillis() + (cut.logMillis() < confirmedMillis ? 1 : 0),
-                          shard.status().replica().appliedIndex()))
+              .map(cut ->
+                  new Pending(
+                      cut.snapshot(),
+                      cut.logMillis() + (cut.logMillis() < confirmedMillis ? 1 : 0),
+                      shard.status().replica().appliedIndex()))
               .orElse(null);
     }
   }

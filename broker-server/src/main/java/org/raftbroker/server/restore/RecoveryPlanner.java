@@ -79,9 +79,8 @@ record RecoveryPlanner(
     int shards =
         Collections.max(
                 stored,
-                Comparator.comparingLong(
-                    source ->
-                        source.shards().stream().mapToLong(this::newestMillis).max().orElseThrow()))
+                Comparator.comparingLong(source ->
+                    source.shards().stream().mapToLong(this::newestMillis).max().orElseThrow()))
             .shards()
             .size();
     ClusterMap empty = ClusterMap.of(firstMap.replicas(), shards, firstMap.members().values());
@@ -135,10 +134,9 @@ record RecoveryPlanner(
     }
     boolean lacksMetadata =
         copies.stream()
-            .anyMatch(
-                other ->
-                    !other.equals(databases)
-                        && other.changedMillis() > databases.recovery().getSnapshotMillis());
+            .anyMatch(other ->
+                !other.equals(databases)
+                    && other.changedMillis() > databases.recovery().getSnapshotMillis());
     if (copies.size() > 1
         && !config.acceptsLoss()
         && (lacksMetadata || hasUnknownGaps(databases))) {
@@ -280,15 +278,14 @@ record RecoveryPlanner(
                   .toList());
     }
     List<Copy> copies = new ArrayList<>();
-    newest.ifPresent(
-        replica ->
-            copies.add(
-                Copy.of(
-                    ShardRecovery.newBuilder()
-                        .setSource(Source.REPLICA)
-                        .addMembers(replica.getKey())
-                        .setPointMillis(replica.getValue().getTimeMillis())
-                        .build())));
+    newest.ifPresent(replica ->
+        copies.add(
+            Copy.of(
+                ShardRecovery.newBuilder()
+                    .setSource(Source.REPLICA)
+                    .addMembers(replica.getKey())
+                    .setPointMillis(replica.getValue().getTimeMillis())
+                    .build())));
     boolean hasUnknownAge = newest.isPresent() && newest.get().getValue().getTimeMillis() == 0;
     for (Copy copy : storedCopies(shard, shards).toList()) {
       String clusterId = copy.recovery().getBackupClusterId();
@@ -324,17 +321,15 @@ record RecoveryPlanner(
   private static boolean isOfPredecessor(ShardRecovery backup, List<DiskReport> survivors) {
     return survivors.stream()
         .map(DiskReport::getApplied)
-        .filter(
-            applied ->
-                (backup.getSource() == Source.DATABASES
-                        ? backup.getSnapshotMillis()
-                        : backup.getPointMillis())
-                    < applied.getTimeMillis())
-        .flatMap(
-            applied ->
-                Stream.concat(
-                    Stream.of(applied.getPreviousClusterId()),
-                    applied.getShardsList().stream().map(ShardRecovery::getBackupClusterId)))
+        .filter(applied ->
+            (backup.getSource() == Source.DATABASES
+                    ? backup.getSnapshotMillis()
+                    : backup.getPointMillis())
+                < applied.getTimeMillis())
+        .flatMap(applied ->
+            Stream.concat(
+                Stream.of(applied.getPreviousClusterId()),
+                applied.getShardsList().stream().map(ShardRecovery::getBackupClusterId)))
         .anyMatch(backup.getBackupClusterId()::equals);
   }
 
@@ -357,9 +352,8 @@ record RecoveryPlanner(
     return stored.stream()
         .map(SourceReport::shards)
         .filter(source -> source.size() <= shards)
-        .filter(
-            source ->
-                shard < source.size() || source.get(0).recovery().getSource() == Source.BACKUP)
+        .filter(source ->
+            shard < source.size() || source.get(0).recovery().getSource() == Source.BACKUP)
         .map(source -> source.get(Math.min(shard, source.size() - 1)));
   }
 

@@ -114,22 +114,20 @@ public final class RecoveryPlans {
     List<ShardRecovery> shards = plan.getShardsList();
     long settledMillis =
         shards.stream()
-            .mapToLong(
-                shard ->
-                    switch (shard.getSource()) {
-                      case QUORUM -> Long.MAX_VALUE;
-                      case DATABASES -> shard.getSnapshotMillis();
-                      default -> shard.getPointMillis();
-                    })
+            .mapToLong(shard ->
+                switch (shard.getSource()) {
+                  case QUORUM -> Long.MAX_VALUE;
+                  case DATABASES -> shard.getSnapshotMillis();
+                  default -> shard.getPointMillis();
+                })
             .max()
             .orElseThrow();
     // On empty nodes, the planner combines a backup with the databases only if they are consistent.
     long pointMillis =
         shards.stream()
-            .filter(
-                shard ->
-                    shard.getSource() == Source.DATABASES
-                        || (shard.getSource() != Source.QUORUM && !plan.getClusterId().isEmpty()))
+            .filter(shard ->
+                shard.getSource() == Source.DATABASES
+                    || (shard.getSource() != Source.QUORUM && !plan.getClusterId().isEmpty()))
             .mapToLong(ShardRecovery::getPointMillis)
             .min()
             .orElse(Long.MAX_VALUE);

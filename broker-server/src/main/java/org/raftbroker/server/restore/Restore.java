@@ -85,11 +85,10 @@ public final class Restore {
       return;
     }
     if (proposed == null) {
-      attempt(
-          () -> {
-            recovery.requireOriginalStopped();
-            proposed = recovery.planForEmptyNodes();
-          });
+      attempt(() -> {
+        recovery.requireOriginalStopped();
+        proposed = recovery.planForEmptyNodes();
+      });
     }
     RecoveryPlan own = Objects.requireNonNull(proposed);
     proposed =
@@ -114,13 +113,12 @@ public final class Restore {
     }
     RecoveryPlan plan =
         RecoveryPlans.decode(agreed)
-            .orElseThrow(
-                () ->
-                    new BackupException(
-                        "the other nodes have restored \""
-                            + agreed
-                            + "\" with another version; start this node with an empty directory to"
-                            + " join them"));
+            .orElseThrow(() ->
+                new BackupException(
+                    "the other nodes have restored \""
+                        + agreed
+                        + "\" with another version; start this node with an empty directory to"
+                        + " join them"));
     if (!plan.getSettings().equals(recovery.config.summary())) {
       throw new BackupException(
           ("the other nodes have the restore settings {%s}, but this node has {%s}; use the same"
@@ -128,12 +126,11 @@ public final class Restore {
               .formatted(plan.getSettings(), recovery.config.summary()));
     }
     staged = "";
-    attempt(
-        () ->
-            stagedVoters =
-                RecoveryPlans.clusterMap(
-                        plan, recovery.stage(plan, data, stores), recovery.firstMap.replicas())
-                    .placements());
+    attempt(() ->
+        stagedVoters =
+            RecoveryPlans.clusterMap(
+                    plan, recovery.stage(plan, data, stores), recovery.firstMap.replicas())
+                .placements());
     staged = agreed;
     return true;
   }

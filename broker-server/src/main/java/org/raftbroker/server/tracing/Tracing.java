@@ -161,27 +161,25 @@ public final class Tracing implements MessageTracer, AutoCloseable {
   @Override
   public void onDelivered(Attempt attempt) {
     delivery(attempt.subject(), attempt.frame().toByteArray())
-        .ifPresent(
-            span ->
-                span.setAttribute(GROUP, attempt.group())
-                    .setAttribute(WORKER, attempt.worker())
-                    .setAttribute(ATTEMPT, (long) attempt.number())
-                    .startSpan()
-                    .end());
+        .ifPresent(span ->
+            span.setAttribute(GROUP, attempt.group())
+                .setAttribute(WORKER, attempt.worker())
+                .setAttribute(ATTEMPT, (long) attempt.number())
+                .startSpan()
+                .end());
   }
 
   /** Returns the delivery span of an encoded message, if the message is traced. */
   private Optional<SpanBuilder> delivery(String subject, byte[] frame) {
     return Optional.ofNullable(context(MessageFrame.headers(frame)))
-        .map(
-            parent ->
-                span("deliver", subject, SpanKind.PRODUCER, parent)
-                    .setAttribute(OPERATION_TYPE, "send")
-                    .setAttribute(BODY_BYTES, (long) MessageFrame.body(frame).remaining())
-                    .setAttribute(MESSAGE_ID, Long.toString(MessageFrame.id(frame)))
-                    .setAttribute(
-                        DELAY_MILLIS,
-                        System.currentTimeMillis() - MessageFrame.publishedAtMillis(frame)));
+        .map(parent ->
+            span("deliver", subject, SpanKind.PRODUCER, parent)
+                .setAttribute(OPERATION_TYPE, "send")
+                .setAttribute(BODY_BYTES, (long) MessageFrame.body(frame).remaining())
+                .setAttribute(MESSAGE_ID, Long.toString(MessageFrame.id(frame)))
+                .setAttribute(
+                    DELAY_MILLIS,
+                    System.currentTimeMillis() - MessageFrame.publishedAtMillis(frame)));
   }
 
   /** Flushes the queued spans, waiting at most two seconds for the collector. */

@@ -235,11 +235,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     if (isHandedOff.compareAndSet(false, true)) {
       share
           .loop()
-          .execute(
-              () -> {
-                isHandedOff.set(false);
-                enforce();
-              });
+          .execute(() -> {
+            isHandedOff.set(false);
+            enforce();
+          });
     }
   }
 

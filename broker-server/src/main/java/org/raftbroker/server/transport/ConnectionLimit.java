@@ -143,9 +143,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     connections.stream()
         .collect(
             Collectors.groupingBy(ConnectionOwner::of, LinkedHashMap::new, Collectors.toList()))
-        .forEach(
-            (owner, owned) ->
-                byNetwork.computeIfAbsent(owner.network(), absent -> new ArrayList<>()).add(owned));
+        .forEach((owner, owned) ->
+            byNetwork.computeIfAbsent(owner.network(), absent -> new ArrayList<>()).add(owned));
     return Collections.max(
         Collections.max(
             byNetwork.values(),
@@ -167,10 +166,9 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         // Defer the close, so that the response to the current call is sent first.
         connection
             .eventLoop()
-            .execute(
-                () -> {
-                  var unused = connection.close();
-                });
+            .execute(() -> {
+              var unused = connection.close();
+            });
       }
     }
   }

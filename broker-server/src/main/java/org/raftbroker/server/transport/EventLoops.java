@@ -79,15 +79,14 @@ public final class EventLoops {
    */
   public NettyServerBuilder serve(NettyServerBuilder server, ChannelHandler... ofPort) {
     return server
-        .channelFactory(
-            () -> {
-              ServerChannel port = serverChannel.newChannel();
-              port.config()
-                  .setRecvByteBufAllocator(
-                      new ServerChannelRecvByteBufAllocator().maxMessagesPerRead(MAX_ACCEPTS));
-              port.pipeline().addLast(ofPort);
-              return port;
-            })
+        .channelFactory(() -> {
+          ServerChannel port = serverChannel.newChannel();
+          port.config()
+              .setRecvByteBufAllocator(
+                  new ServerChannelRecvByteBufAllocator().maxMessagesPerRead(MAX_ACCEPTS));
+          port.pipeline().addLast(ofPort);
+          return port;
+        })
         .bossEventLoopGroup(group)
         .workerEventLoopGroup(group)
         .directExecutor();

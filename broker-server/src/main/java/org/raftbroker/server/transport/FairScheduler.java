@@ -179,11 +179,10 @@ public final class FairScheduler {
       long now = nanoTime.getAsLong();
       accounts
           .values()
-          .removeIf(
-              account ->
-                  account.mayRun()
-                      && account.waiting.isEmpty()
-                      && account.wasteRepaidAtNanos - now <= 0);
+          .removeIf(account ->
+              account.mayRun()
+                  && account.waiting.isEmpty()
+                  && account.wasteRepaidAtNanos - now <= 0);
       if (accounts.values().stream().anyMatch(Account::needsRound)) {
         scheduleRound();
       }

@@ -334,11 +334,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
     private void enforceOnItsLoop() {
       if (budget.isExceeded() && enforcing.compareAndSet(false, true)) {
         loop()
-            .execute(
-                () -> {
-                  enforcing.set(false);
-                  budget.enforce();
-                });
+            .execute(() -> {
+              enforcing.set(false);
+              budget.enforce();
+            });
       }
     }
 

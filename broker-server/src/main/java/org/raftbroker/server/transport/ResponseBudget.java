@@ -152,12 +152,11 @@ public final class ResponseBudget {
   /** Resets at most one call, whose memory is free by the next poll. */
   private void resetStalled(long now) {
     Set<String> starved = new HashSet<>();
-    waiters.forEach(
-        (reservation, waiter) -> {
-          if (reservation.reserved == 0 && now - waiter.sinceNanos > STARVATION_NANOS) {
-            starved.add(reservation.flow.client);
-          }
-        });
+    waiters.forEach((reservation, waiter) -> {
+      if (reservation.reserved == 0 && now - waiter.sinceNanos > STARVATION_NANOS) {
+        starved.add(reservation.flow.client);
+      }
+    });
     // A client that holds nothing is starved by the other clients.
     boolean isExhausted = !bytesByClient.keySet().containsAll(starved);
     for (Reservation holder : holders) {

@@ -54,12 +54,11 @@ final class ClockJumpTest {
 
     assertTime(trueMillis);
     assertThat(nodes.values())
-        .allSatisfy(
-            node -> {
-              assertThat(node.problem()).contains("have jumped");
-              assertThat(node.skewMillis()).isEqualTo(errorMillis);
-              assertThat(node.wallTime().toEpochMilli()).isEqualTo(trueMillis + errorMillis);
-            });
+        .allSatisfy(node -> {
+          assertThat(node.problem()).contains("have jumped");
+          assertThat(node.skewMillis()).isEqualTo(errorMillis);
+          assertThat(node.wallTime().toEpochMilli()).isEqualTo(trueMillis + errorMillis);
+        });
     errorMillis = 0;
     run(Duration.ofSeconds(1));
     assertConverged();
@@ -75,11 +74,10 @@ final class ClockJumpTest {
     run(Duration.ofSeconds(15));
 
     assertThat(nodes.values())
-        .allSatisfy(
-            node -> {
-              assertThat(node.millis()).isBetween(START, trueMillis);
-              assertThatThrownBy(node::stampMillis).hasMessageContaining("confirming");
-            });
+        .allSatisfy(node -> {
+          assertThat(node.millis()).isBetween(START, trueMillis);
+          assertThatThrownBy(node::stampMillis).hasMessageContaining("confirming");
+        });
     errorMillis = 0;
     run(Duration.ofSeconds(1));
     assertConverged();

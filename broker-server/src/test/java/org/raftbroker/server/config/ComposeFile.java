@@ -48,12 +48,11 @@ record ComposeFile(Path path, Map<String, @Nullable Object> root) {
     if (map.get(MERGE) instanceof Map<?, ?> base) {
       result.putAll(mapping(merged(base)));
     }
-    map.forEach(
-        (key, value) -> {
-          if (!key.equals(MERGE)) {
-            result.put(String.valueOf(key), merged(value));
-          }
-        });
+    map.forEach((key, value) -> {
+      if (!key.equals(MERGE)) {
+        result.put(String.valueOf(key), merged(value));
+      }
+    });
     return result;
   }
 

@@ -46,29 +46,24 @@ class ComposeFileTest {
   void everyBrokerAcceptsItsConfiguration() {
     assertThat(brokers()).containsOnlyKeys("n1", "n2", "n3");
     brokers()
-        .forEach(
-            (name, service) -> {
-              NodeConfig config = config(service);
+        .forEach((name, service) -> {
+          NodeConfig config = config(service);
 
-              assertThat(config.warnings())
-                  .singleElement()
-                  .asString()
-                  .startsWith("security.insecure");
-              assertThat(config.self().id()).isEqualTo(name);
-              assertThat(config.cluster().members())
-                  .extracting(Member::id)
-                  .containsExactlyElementsOf(brokers().keySet());
-              assertThat(service.texts("volumes")).contains(name + ":" + config.node().dataDir());
-            });
+          assertThat(config.warnings()).singleElement().asString().startsWith("security.insecure");
+          assertThat(config.self().id()).isEqualTo(name);
+          assertThat(config.cluster().members())
+              .extracting(Member::id)
+              .containsExactlyElementsOf(brokers().keySet());
+          assertThat(service.texts("volumes")).contains(name + ":" + config.node().dataDir());
+        });
   }
 
   @Test
   void defaultProfileStartsOnlyBrokers() {
     compose
         .services()
-        .forEach(
-            (name, service) ->
-                assertThat(service.texts("profiles")).as(name).hasSize(service.isBroker() ? 0 : 1));
+        .forEach((name, service) ->
+            assertThat(service.texts("profiles")).as(name).hasSize(service.isBroker() ? 0 : 1));
   }
 
   /** On the Compose network, service names are the host names. */
@@ -141,23 +136,22 @@ class ComposeFileTest {
     String dockerfile = Files.readString(REPOSITORY.resolve("docker/Dockerfile"));
     compose
         .services()
-        .forEach(
-            (name, service) -> {
-              if (!service.isBroker()) {
-                assertThat(service.section("healthcheck")).as(name).containsKey("test");
-                return;
-              }
-              assertThat(service.section("build"))
-                  .containsEntry("context", "..")
-                  .containsEntry("dockerfile", "docker/Dockerfile");
-              assertThat(dockerfile)
-                  .contains("HEALTHCHECK ")
-                  .contains("/dev/tcp/127.0.0.1/" + config(service).self().http().port() + " ")
-                  .contains("GET /readyz ");
-              var ifStarted = Map.of("condition", "service_healthy", "required", false);
-              assertThat(service.section("depends_on"))
-                  .isEqualTo(Map.of("cassandra", ifStarted, "postgres", ifStarted));
-            });
+        .forEach((name, service) -> {
+          if (!service.isBroker()) {
+            assertThat(service.section("healthcheck")).as(name).containsKey("test");
+            return;
+          }
+          assertThat(service.section("build"))
+              .containsEntry("context", "..")
+              .containsEntry("dockerfile", "docker/Dockerfile");
+          assertThat(dockerfile)
+              .contains("HEALTHCHECK ")
+              .contains("/dev/tcp/127.0.0.1/" + config(service).self().http().port() + " ")
+              .contains("GET /readyz ");
+          var ifStarted = Map.of("condition", "service_healthy", "required", false);
+          assertThat(service.section("depends_on"))
+              .isEqualTo(Map.of("cassandra", ifStarted, "postgres", ifStarted));
+        });
   }
 
   @Test
@@ -165,25 +159,23 @@ class ComposeFileTest {
     Set<String> volumes = compose.section("volumes").keySet();
     compose
         .services()
-        .forEach(
-            (name, service) -> {
-              assertThat(service.keys()).as(name).containsKey("mem_limit");
-              assertThat(service.texts("volumes")).as(name).isNotEmpty();
-              for (String mount : service.texts("volumes")) {
-                String from = mount.substring(0, mount.indexOf(':'));
-                if (from.startsWith(".")) {
-                  assertThat(REPOSITORY.resolve("docker").resolve(from)).isDirectory();
-                  assertThat(mount).endsWith(":ro");
-                } else {
-                  assertThat(volumes).as(mount).contains(from);
-                }
-              }
-              Duration grace = Units.duration(service.text("stop_grace_period")).orElseThrow();
-              if (service.isBroker()) {
-                assertThat(grace)
-                    .isGreaterThan(config(service).shutdown().timeout().plus(STOP_GRACE));
-              }
-            });
+        .forEach((name, service) -> {
+          assertThat(service.keys()).as(name).containsKey("mem_limit");
+          assertThat(service.texts("volumes")).as(name).isNotEmpty();
+          for (String mount : service.texts("volumes")) {
+            String from = mount.substring(0, mount.indexOf(':'));
+            if (from.startsWith(".")) {
+              assertThat(REPOSITORY.resolve("docker").resolve(from)).isDirectory();
+              assertThat(mount).endsWith(":ro");
+            } else {
+              assertThat(volumes).as(mount).contains(from);
+            }
+          }
+          Duration grace = Units.duration(service.text("stop_grace_period")).orElseThrow();
+          if (service.isBroker()) {
+            assertThat(grace).isGreaterThan(config(service).shutdown().timeout().plus(STOP_GRACE));
+          }
+        });
   }
 
   /**
@@ -197,12 +189,11 @@ class ComposeFileTest {
         Files.readString(compose.config(compose.service("prometheus"), PROMETHEUS_TARGET));
     List<String> scraped = new ArrayList<>();
     brokers()
-        .forEach(
-            (name, service) -> {
-              int port = config(service).listen().grpc().port();
-              assertThat(front).contains("{address: " + name + ", port_value: " + port + "}");
-              scraped.add("\"" + name + ":" + config(service).self().http().port() + "\"");
-            });
+        .forEach((name, service) -> {
+          int port = config(service).listen().grpc().port();
+          assertThat(front).contains("{address: " + name + ", port_value: " + port + "}");
+          scraped.add("\"" + name + ":" + config(service).self().http().port() + "\"");
+        });
     assertThat(prometheus)
         .contains("targets: [" + String.join(", ", scraped) + "]")
         .contains("targets: [\"envoy:9902\"]");

@@ -42,9 +42,8 @@ class DockerfileTest {
 
     assertThat(all(MODULE, Files.readString(REPOSITORY.resolve("pom.xml"))))
         .hasSizeGreaterThan(5)
-        .allSatisfy(
-            module ->
-                assertThat(sources).anyMatch(source -> (module + "/pom.xml").startsWith(source)));
+        .allSatisfy(module ->
+            assertThat(sources).anyMatch(source -> (module + "/pom.xml").startsWith(source)));
   }
 
   @Test
@@ -60,10 +59,9 @@ class DockerfileTest {
     assertThat(all(Pattern.compile("(?m)^FROM (\\S+)"), dockerfile))
         .hasSize(2)
         .first()
-        .satisfies(
-            base ->
-                assertThat(Integer.parseInt(base.replaceFirst(".*temurin-", "")))
-                    .isGreaterThanOrEqualTo(Integer.parseInt(release)));
+        .satisfies(base ->
+            assertThat(Integer.parseInt(base.replaceFirst(".*temurin-", "")))
+                .isGreaterThanOrEqualTo(Integer.parseInt(release)));
     assertThat(all(Pattern.compile("(?m)^USER (\\S+)"), dockerfile))
         .singleElement()
         .asString()

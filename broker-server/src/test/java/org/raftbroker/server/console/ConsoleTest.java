@@ -223,12 +223,11 @@ final class ConsoleTest {
 
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              try (Watcher next = new Watcher("subject=orders&fromId=1")) {
-                assertThat(next.status).contains(" 200 ");
-              }
-            });
+        .untilAsserted(() -> {
+          try (Watcher next = new Watcher("subject=orders&fromId=1")) {
+            assertThat(next.status).contains(" 200 ");
+          }
+        });
     await().atMost(TIMEOUT).until(() -> node.delivery.subscriptions() == 0);
   }
 

@@ -135,11 +135,10 @@ final class AttacksTest {
       client.frame(RawHttp2.DATA, 0, 1, new byte[] {0, -1, -1, -1, -1, 7});
 
       RawHttp2.Frame end =
-          client.await(
-              frame ->
-                  frame.stream() == 1
-                      && (frame.type() == RawHttp2.RST_STREAM
-                          || (frame.flags() & RawHttp2.END_STREAM) != 0));
+          client.await(frame ->
+              frame.stream() == 1
+                  && (frame.type() == RawHttp2.RST_STREAM
+                      || (frame.flags() & RawHttp2.END_STREAM) != 0));
       assertThat(end).isNotNull();
     }
   }

@@ -121,10 +121,9 @@ class AuthorizationTest {
         ANY.stream().filter(one -> actions.equals("ANY") || actions.contains(one.name())).toList();
     for (String method : methods.split(" ", -1)) {
       for (String missing : needed) {
-        allow(
-            (action, subjects) ->
-                !sufficient.contains(action)
-                    || !SubjectPattern.of(subjects).covers(SubjectPattern.of(missing)));
+        allow((action, subjects) ->
+            !sufficient.contains(action)
+                || !SubjectPattern.of(subjects).covers(SubjectPattern.of(missing)));
         assertThat(call(method, request)).as(method).contains("NOT_PERMITTED");
       }
       for (Action granted : sufficient) {

@@ -197,11 +197,10 @@ final class GrpcServerTest {
     Metadata wrong = new Metadata();
     wrong.put(PeerCredentials.NAME, "raftbroker://other/nodes/n2");
     Rejection denied =
-        Rejection.of(
-            () ->
-                deliverBroadcast(
-                    ClientInterceptors.intercept(
-                        node.channel(), MetadataUtils.newAttachHeadersInterceptor(wrong))));
+        Rejection.of(() ->
+            deliverBroadcast(
+                ClientInterceptors.intercept(
+                    node.channel(), MetadataUtils.newAttachHeadersInterceptor(wrong))));
     assertThat(denied.code()).isEqualTo(Code.PERMISSION_DENIED);
     assertThat(denied.reason()).isEqualTo("NOT_A_PEER");
   }

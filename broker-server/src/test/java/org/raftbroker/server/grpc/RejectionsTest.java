@@ -263,10 +263,9 @@ final class RejectionsTest {
   void unknownMethodsAndPathsAreUnimplemented() {
     for (String path : new String[] {"broker.Broker/publish", "broker.broker/Publish", "x/y"}) {
       Rejection rejection =
-          Rejection.of(
-              () ->
-                  ClientCalls.blockingUnaryCall(
-                      node.channel(), RawMethod.unary(path), CallOptions.DEFAULT, new byte[0]));
+          Rejection.of(() ->
+              ClientCalls.blockingUnaryCall(
+                  node.channel(), RawMethod.unary(path), CallOptions.DEFAULT, new byte[0]));
       assertThat(rejection.code()).as(path).isEqualTo(Code.UNIMPLEMENTED);
     }
   }
@@ -276,12 +275,11 @@ final class RejectionsTest {
     PublishRequest bomb = publish("a").toBuilder().setBody(zeros(200 << 20)).build();
 
     Rejection rejection =
-        Rejection.of(
-            () ->
-                BrokerGrpc.newBlockingStub(node.channel())
-                    .withCompression("gzip")
-                    .withDeadlineAfter(20, TimeUnit.SECONDS)
-                    .publish(bomb));
+        Rejection.of(() ->
+            BrokerGrpc.newBlockingStub(node.channel())
+                .withCompression("gzip")
+                .withDeadlineAfter(20, TimeUnit.SECONDS)
+                .publish(bomb));
 
     assertThat(rejection.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
     assertThat(rejection.reason()).isEqualTo("BODY_TOO_LARGE");
@@ -317,19 +315,17 @@ final class RejectionsTest {
     AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(node.channel());
     for (int shard : new int[] {-1, 3}) {
       Rejection rejection =
-          Rejection.of(
-              () ->
-                  admin.transferLeadership(
-                      TransferLeadershipRequest.newBuilder().setShard(shard).build()));
+          Rejection.of(() ->
+              admin.transferLeadership(
+                  TransferLeadershipRequest.newBuilder().setShard(shard).build()));
       assertThat(rejection.code()).isEqualTo(Code.INVALID_ARGUMENT);
       assertThat(rejection.reason()).isEqualTo("SHARD_INVALID");
       assertThat(rejection.field()).isEqualTo("shard");
     }
     Rejection nobody =
-        Rejection.of(
-            () ->
-                admin.transferLeadership(
-                    TransferLeadershipRequest.newBuilder().setToMemberId("n9").build()));
+        Rejection.of(() ->
+            admin.transferLeadership(
+                TransferLeadershipRequest.newBuilder().setToMemberId("n9").build()));
     assertThat(nobody.code()).isEqualTo(Code.FAILED_PRECONDITION);
     assertThat(nobody.reason()).isEqualTo("TRANSFER_FAILED");
   }

@@ -321,11 +321,8 @@ public final class TestNode implements AutoCloseable {
         outcomes.add(shards.all().get(number).publish(batch.messages()));
       }
       return CompletableFuture.allOf(outcomes.toArray(new CompletableFuture<?>[0]))
-          .thenApply(
-              done ->
-                  IntStream.range(0, outcomes.size())
-                      .mapToObj(i -> outcomes.get(i).join())
-                      .toList());
+          .thenApply(done ->
+              IntStream.range(0, outcomes.size()).mapToObj(i -> outcomes.get(i).join()).toList());
     };
   }
 }

@@ -276,11 +276,10 @@ class HttpFrontTest {
     }
 
     assertThat(scrapes)
-        .allSatisfy(
-            scrape -> {
-              assertThat(scrape.join().statusCode()).isEqualTo(200);
-              assertThat(scrape.join().body()).contains("broker_build_info");
-            });
+        .allSatisfy(scrape -> {
+          assertThat(scrape.join().statusCode()).isEqualTo(200);
+          assertThat(scrape.join().body()).contains("broker_build_info");
+        });
   }
 
   @Test

@@ -20,10 +20,9 @@ final class LogFlood {
     java.util.logging.Logger.getLogger("io.grpc.Sample").warning(text);
     System.err.println(text);
     Thread failing =
-        new Thread(
-            () -> {
-              throw new IllegalStateException(text);
-            });
+        new Thread(() -> {
+          throw new IllegalStateException(text);
+        });
     failing.start();
     failing.join();
     System.out.println("done");

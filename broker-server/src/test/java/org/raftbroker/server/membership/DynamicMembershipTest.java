@@ -148,33 +148,29 @@ public abstract class DynamicMembershipTest {
   protected static void awaitUp(Membership at, Member... members) {
     Awaitility.await("members are up at " + at.self().id())
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              for (Member member : members) {
-                assertThat(at.members())
-                    .anySatisfy(
-                        view -> {
-                          assertThat(view.presence()).isEqualTo(Presence.UP);
-                          assertThat(view.id()).isEqualTo(member.id());
-                          assertThat(view.member().grpc()).isEqualTo(member.grpc());
-                          assertThat(view.member().raft()).isEqualTo(member.raft());
-                          assertThat(view.member().http()).isEqualTo(member.http());
-                          assertThat(view.member().disk()).isEqualTo(member.disk());
-                        });
-              }
-            });
+        .untilAsserted(() -> {
+          for (Member member : members) {
+            assertThat(at.members())
+                .anySatisfy(view -> {
+                  assertThat(view.presence()).isEqualTo(Presence.UP);
+                  assertThat(view.id()).isEqualTo(member.id());
+                  assertThat(view.member().grpc()).isEqualTo(member.grpc());
+                  assertThat(view.member().raft()).isEqualTo(member.raft());
+                  assertThat(view.member().http()).isEqualTo(member.http());
+                  assertThat(view.member().disk()).isEqualTo(member.disk());
+                });
+          }
+        });
   }
 
   protected static void awaitPresence(Membership at, String id, Presence presence) {
     Awaitility.await(id + " is " + presence + " at " + at.self().id())
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(at.members())
-                    .anySatisfy(
-                        view -> {
-                          assertThat(view.id()).isEqualTo(id);
-                          assertThat(view.presence()).isEqualTo(presence);
-                        }));
+        .untilAsserted(() ->
+            assertThat(at.members())
+                .anySatisfy(view -> {
+                  assertThat(view.id()).isEqualTo(id);
+                  assertThat(view.presence()).isEqualTo(presence);
+                }));
   }
 }

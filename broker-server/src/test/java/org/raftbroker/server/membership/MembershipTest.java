@@ -26,10 +26,9 @@ final class MembershipTest {
           List.of());
 
   MembershipTest() {
-    membership.watch(
-        change ->
-            changes.add(
-                change.now().id() + " " + change.kind().name() + " " + change.now().presence()));
+    membership.watch(change ->
+        changes.add(
+            change.now().id() + " " + change.kind().name() + " " + change.now().presence()));
   }
 
   @Test
@@ -163,10 +162,9 @@ final class MembershipTest {
 
   @Test
   void failingListenerDoesNotAffectOtherListeners() {
-    membership.watch(
-        change -> {
-          throw new IllegalStateException("a defect");
-        });
+    membership.watch(change -> {
+      throw new IllegalStateException("a defect");
+    });
     List<String> later = new ArrayList<>();
     membership.watch(change -> later.add(change.now().id()));
 

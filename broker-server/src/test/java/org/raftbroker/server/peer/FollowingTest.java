@@ -159,11 +159,10 @@ final class FollowingTest {
 
     clients.forEach(client -> client.awaitReceived(1));
     clients.forEach(ReceivingClient::cancel);
-    ReceivingClient.awaitUntil(
-        () ->
-            outside.delivery.subscribedSubjects() == 0
-                && first.delivery.subscribedSubjects() == 0
-                && second.delivery.subscribedSubjects() == 0);
+    ReceivingClient.awaitUntil(() ->
+        outside.delivery.subscribedSubjects() == 0
+            && first.delivery.subscribedSubjects() == 0
+            && second.delivery.subscribedSubjects() == 0);
   }
 
   @Test

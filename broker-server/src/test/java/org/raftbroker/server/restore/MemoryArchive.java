@@ -120,16 +120,15 @@ final class MemoryArchive implements Archive {
       return CompletableFuture.failedFuture(new ArchiveException("down or foreign"));
     }
     List<LogPosition> all = new ArrayList<>();
-    positions.forEach(
-        (key, at) ->
-            all.add(
-                new LogPosition(
-                    key.shard,
-                    key.incarnation,
-                    at.logIndex(),
-                    at.timeMillis(),
-                    checkpoints.getOrDefault(key, OptionalLong.empty()),
-                    at.skippedIds())));
+    positions.forEach((key, at) ->
+        all.add(
+            new LogPosition(
+                key.shard,
+                key.incarnation,
+                at.logIndex(),
+                at.timeMillis(),
+                checkpoints.getOrDefault(key, OptionalLong.empty()),
+                at.skippedIds())));
     return completedFuture(all);
   }
 

@@ -244,11 +244,10 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
     }
     snapshots
         .values()
-        .removeIf(
-            old ->
-                old.range().equals(range)
-                    && old.takenAtMillis() > recovery.logMillis()
-                    && old.takenAtMillis() < recovery.timeMillis());
+        .removeIf(old ->
+            old.range().equals(range)
+                && old.takenAtMillis() > recovery.logMillis()
+                && old.takenAtMillis() < recovery.timeMillis());
   }
 
   @Override

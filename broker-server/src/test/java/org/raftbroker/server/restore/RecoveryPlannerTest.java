@@ -42,14 +42,15 @@ final class RecoveryPlannerTest {
     assertThat(RecoveryPlans.describe(plan))
         .startsWith(
             """
-        shard 0
-          source: its quorum on a, b
-          lost: nothing
-        shard 1
-          source: the replica on d
-          recovery point: 1970-01-01T05:00:00Z
-          lost: later messages, settlements and dead letters
-          IDs: each subject skips 10,000,000 IDs""");
+            shard 0
+              source: its quorum on a, b
+              lost: nothing
+            shard 1
+              source: the replica on d
+              recovery point: 1970-01-01T05:00:00Z
+              lost: later messages, settlements and dead letters
+              IDs: each subject skips 10,000,000 IDs\
+            """);
     assertThat(RecoveryPlans.decode(RecoveryPlans.encode(plan))).contains(plan);
   }
 
@@ -94,12 +95,11 @@ final class RecoveryPlannerTest {
     assertThatThrownBy(
             () -> planner(List.of()).forSurvivors(List.of(disk("a", 2, replica(0, "abc"))), "new"))
         .hasMessageContainingAll("shard 1", "restore.from");
-    assertThatThrownBy(
-            () ->
-                planner(List.of())
-                    .forSurvivors(
-                        List.of(disk("a", 1, replica(0, "abc")), disk("b", 1, replica(0, "abc"))),
-                        "new"))
+    assertThatThrownBy(() ->
+            planner(List.of())
+                .forSurvivors(
+                    List.of(disk("a", 1, replica(0, "abc")), disk("b", 1, replica(0, "abc"))),
+                    "new"))
         .hasMessageContaining("every shard has a quorum");
   }
 
@@ -141,10 +141,9 @@ final class RecoveryPlannerTest {
         List.of(
             new RestoreConfig("dir", null, Optional.empty(), OptionalLong.empty(), true),
             new RestoreConfig("", null, Optional.empty(), OptionalLong.of(0), false))) {
-      assertThatThrownBy(
-              () ->
-                  new RecoveryPlanner(config, 1, HOUR, List.of(), List.of(), false)
-                      .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
+      assertThatThrownBy(() ->
+              new RecoveryPlanner(config, 1, HOUR, List.of(), List.of(), false)
+                  .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
           .hasMessageEndingWith("remove the setting");
     }
   }
@@ -188,10 +187,9 @@ final class RecoveryPlannerTest {
     ShardRecovery stalled =
         offers(Source.DATABASES, 6).get(0).toBuilder().setSnapshotMillis(5 * HOUR - 1).build();
 
-    assertThatThrownBy(
-            () ->
-                planner(List.of(List.of(stalled)))
-                    .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
+    assertThatThrownBy(() ->
+            planner(List.of(List.of(stalled)))
+                .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
         .hasMessageContaining("lack recent settlements");
   }
 
@@ -493,9 +491,8 @@ final class RecoveryPlannerTest {
         1,
         10 * HOUR,
         stored.stream()
-            .map(
-                shards ->
-                    new SourceReport("old", shards.stream().map(SourceReport.Copy::of).toList()))
+            .map(shards ->
+                new SourceReport("old", shards.stream().map(SourceReport.Copy::of).toList()))
             .toList(),
         List.of(),
         false);
@@ -503,14 +500,13 @@ final class RecoveryPlannerTest {
 
   private static List<ShardRecovery> offers(Source source, int... hours) {
     return IntStream.of(hours)
-        .mapToObj(
-            hour ->
-                ShardRecovery.newBuilder()
-                    .setSource(source)
-                    .setBackupClusterId("old")
-                    .setSnapshotMillis(hour * HOUR)
-                    .setPointMillis(hour * HOUR)
-                    .build())
+        .mapToObj(hour ->
+            ShardRecovery.newBuilder()
+                .setSource(source)
+                .setBackupClusterId("old")
+                .setSnapshotMillis(hour * HOUR)
+                .setPointMillis(hour * HOUR)
+                .build())
         .toList();
   }
 

@@ -181,9 +181,8 @@ final class RecoveryPropertyTest {
     void run() throws Exception {
       try {
         node.setMap(FIRST_MAP.withId("first").withArchiveId(ARCHIVE_ID));
-        node.shards.forEach(
-            shard ->
-                shard.apply(new Command.ReplaceGroup(WORKERS.name(), Group.NO_REVISION, WORKERS)));
+        node.shards.forEach(shard ->
+            shard.apply(new Command.ReplaceGroup(WORKERS.name(), Group.NO_REVISION, WORKERS)));
         idle();
         node.backUp(node.copyDiskTo(newPath()), foreignBackup, FIRST_MAP.withId("foreign"));
         for (int disaster = 0; disaster < 3; disaster++) {
@@ -540,10 +539,9 @@ final class RecoveryPropertyTest {
 
     private void assertRejectsPublishes() {
       assertThat(node.history.condition()).as("why the rolled-back node is not ready").isPresent();
-      STAGES.forEach(
-          subject ->
-              assertThatThrownBy(() -> append(subject, "rejected"))
-                  .hasCauseInstanceOf(BrokerException.class));
+      STAGES.forEach(subject ->
+          assertThatThrownBy(() -> append(subject, "rejected"))
+              .hasCauseInstanceOf(BrokerException.class));
     }
 
     /**
@@ -577,19 +575,17 @@ final class RecoveryPropertyTest {
       assertThat(
               node.lost().stream()
                   .filter(range -> !range.subject().equals(EVENTS))
-                  .flatMap(
-                      range ->
-                          LongStream.rangeClosed(range.fromId(), range.toId())
-                              .limit(1_000)
-                              .mapToObj(id -> range.subject() + "#" + id)))
+                  .flatMap(range ->
+                      LongStream.rangeClosed(range.fromId(), range.toId())
+                          .limit(1_000)
+                          .mapToObj(id -> range.subject() + "#" + id)))
           .as("reported loss")
           .containsExactlyInAnyOrderElementsOf(
               lost.stream().map(message -> message.subject + "#" + message.id).toList());
       node.lost()
-          .forEach(
-              range ->
-                  node.of(range.subject())
-                      .apply(Command.skipLost(range.subject(), range.fromId(), range.toId())));
+          .forEach(range ->
+              node.of(range.subject())
+                  .apply(Command.skipLost(range.subject(), range.fromId(), range.toId())));
       skipped.addAll(lost);
       idle();
       return lost;

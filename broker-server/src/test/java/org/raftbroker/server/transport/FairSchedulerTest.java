@@ -16,11 +16,10 @@ final class FairSchedulerTest {
   private final FairScheduler scheduler =
       new FairScheduler(
           (task, nanos) ->
-              rounds.add(
-                  () -> {
-                    now += nanos;
-                    task.run();
-                  }),
+              rounds.add(() -> {
+                now += nanos;
+                task.run();
+              }),
           () -> now);
 
   @Test

@@ -228,9 +228,8 @@ public final class Repository implements AutoCloseable {
    */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
-        .filter(
-            name ->
-                name.matches(TIME_SHAPE + "-[0-9]{1,18}") && name.compareTo(TIME.format(time)) > 0)
+        .filter(name ->
+            name.matches(TIME_SHAPE + "-[0-9]{1,18}") && name.compareTo(TIME.format(time)) > 0)
         .mapToLong(name -> Long.parseLong(name.substring(name.indexOf('-') + 1)))
         .max()
         .orElse(0);

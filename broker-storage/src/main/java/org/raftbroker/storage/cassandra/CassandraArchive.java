@@ -125,11 +125,10 @@ public final class CassandraArchive implements Archive {
 
   private CompletableFuture<Void> change(Consumer<Schema> step) {
     return connection
-        .administer(
-            schema -> {
-              step.accept(schema);
-              return true;
-            })
+        .administer(schema -> {
+          step.accept(schema);
+          return true;
+        })
         .thenCompose(done -> refresh());
   }
 
@@ -209,13 +208,12 @@ public final class CassandraArchive implements Archive {
   public CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation) {
     return requests
         .send("a checkpoint read", Cql.SELECT_CHECKPOINT, shard, incarnation.number())
-        .thenApply(
-            rows -> {
-              Row row = rows.one();
-              return row == null || row.isNull(0)
-                  ? OptionalLong.empty()
-                  : OptionalLong.of(row.getLong(0));
-            });
+        .thenApply(rows -> {
+          Row row = rows.one();
+          return row == null || row.isNull(0)
+              ? OptionalLong.empty()
+              : OptionalLong.of(row.getLong(0));
+        });
   }
 
   @Override

@@ -102,11 +102,10 @@ record DriverFailure(CassandraConfig config) {
     return errors.stream()
         .filter(AuthenticationException.class::isInstance)
         .findFirst()
-        .or(
-            () ->
-                errors.stream()
-                    .filter(error -> !(error instanceof NodeUnavailableException))
-                    .findFirst())
+        .or(() ->
+            errors.stream()
+                .filter(error -> !(error instanceof NodeUnavailableException))
+                .findFirst())
         .orElse(cause);
   }
 }

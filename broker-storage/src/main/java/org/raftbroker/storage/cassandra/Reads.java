@@ -32,13 +32,12 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return requests
         .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
-        .thenCompose(
-            rows -> {
-              Row row = rows.one();
-              return row == null
-                  ? CompletableFuture.completedFuture(null)
-                  : message(subject, row).thenApply(message -> message);
-            });
+        .thenCompose(rows -> {
+          Row row = rows.one();
+          return row == null
+              ? CompletableFuture.completedFuture(null)
+              : message(subject, row).thenApply(message -> message);
+        });
   }
 
   CompletableFuture<MessageRange> read(
@@ -66,11 +65,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
     CompletableFuture<MessageRange> rest =
         read(subject, firstToId + 1, toId, maxBytes, size, isVerifying);
-    return first.thenCompose(
-        head ->
-            head.knownHead() < firstToId
-                ? first
-                : rest.thenApply(tail -> concat(head, tail, maxBytes)));
+    return first.thenCompose(head ->
+        head.knownHead() < firstToId
+            ? first
+            : rest.thenApply(tail -> concat(head, tail, maxBytes)));
   }
 
   private static MessageRange concat(MessageRange head, MessageRange tail, int maxBytes) {
@@ -87,13 +85,12 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
     long middle = fromId + (toId - fromId) / 2;
     return readIntact(subject, middle, toId, 1, RangeSize.UNKNOWN)
-        .thenCompose(
-            read -> {
-              StoredMessage found = read.messages().isEmpty() ? null : read.messages().get(0);
-              return found != null && MessageFrame.publishedAtMillis(found.frame()) < timeMillis
-                  ? firstIdAtOrAfter(subject, found.id() + 1, toId, timeMillis)
-                  : firstIdAtOrAfter(subject, fromId, middle - 1, timeMillis);
-            });
+        .thenCompose(read -> {
+          StoredMessage found = read.messages().isEmpty() ? null : read.messages().get(0);
+          return found != null && MessageFrame.publishedAtMillis(found.frame()) < timeMillis
+              ? firstIdAtOrAfter(subject, found.id() + 1, toId, timeMillis)
+              : firstIdAtOrAfter(subject, fromId, middle - 1, timeMillis);
+        });
   }
 
   /**
@@ -108,21 +105,18 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     long epoch = Buckets.epoch(from);
     return requests
         .send(READ, Cql.SELECT_BUCKETS, subject.name(), epoch, from, to, limit)
-        .thenCompose(
-            rows -> {
-              List<Long> found = new ArrayList<>();
-              rows.currentPage().forEach(row -> found.add(row.getLong(0)));
-              if (!found.isEmpty()) {
-                return CompletableFuture.completedFuture(found);
-              }
-              return nextEpoch(subject, epoch + 1, Buckets.epoch(to))
-                  .thenCompose(
-                      next ->
-                          next.isEmpty()
-                              ? CompletableFuture.completedFuture(List.of())
-                              : nextBuckets(
-                                  subject, Buckets.firstBucket(next.getAsLong()), to, limit));
-            });
+        .thenCompose(rows -> {
+          List<Long> found = new ArrayList<>();
+          rows.currentPage().forEach(row -> found.add(row.getLong(0)));
+          if (!found.isEmpty()) {
+            return CompletableFuture.completedFuture(found);
+          }
+          return nextEpoch(subject, epoch + 1, Buckets.epoch(to))
+              .thenCompose(next ->
+                  next.isEmpty()
+                      ? CompletableFuture.completedFuture(List.of())
+                      : nextBuckets(subject, Buckets.firstBucket(next.getAsLong()), to, limit));
+        });
   }
 
   private CompletableFuture<OptionalLong> nextEpoch(Subject subject, long from, long to) {
@@ -131,11 +125,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
     return requests
         .send(READ, Cql.SELECT_EPOCH, subject.name(), from, to)
-        .thenApply(
-            rows -> {
-              Row row = rows.one();
-              return row == null ? OptionalLong.empty() : OptionalLong.of(row.getLong(0));
-            });
+        .thenApply(rows -> {
+          Row row = rows.one();
+          return row == null ? OptionalLong.empty() : OptionalLong.of(row.getLong(0));
+        });
   }
 
   private CompletableFuture<StoredMessage> message(Subject subject, Row row) {
@@ -145,28 +138,26 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       return message;
     }
     // A row also looks damaged if its writer noticed feature level 4 before this node did.
-    return message.exceptionallyCompose(
-        failure ->
-            failure.getCause() instanceof DamagedMessageException
-                ? requests
-                    .detectMessageColumns()
-                    .thenCompose(found -> found ? readAgain(subject, row.getLong(0)) : message)
-                : message);
+    return message.exceptionallyCompose(failure ->
+        failure.getCause() instanceof DamagedMessageException
+            ? requests
+                .detectMessageColumns()
+                .thenCompose(found -> found ? readAgain(subject, row.getLong(0)) : message)
+            : message);
   }
 
   private CompletableFuture<StoredMessage> readAgain(Subject subject, long id) {
     return requests
         .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
-        .thenCompose(
-            rows -> {
-              Row row = rows.one();
-              if (row == null || !MessageColumns.areSelected(row)) {
-                throw new ArchiveException(
-                    "keyspace %s of %s is being migrated; try again"
-                        .formatted(config.keyspace(), config.where()));
-              }
-              return message(subject, row);
-            });
+        .thenCompose(rows -> {
+          Row row = rows.one();
+          if (row == null || !MessageColumns.areSelected(row)) {
+            throw new ArchiveException(
+                "keyspace %s of %s is being migrated; try again"
+                    .formatted(config.keyspace(), config.where()));
+          }
+          return message(subject, row);
+        });
   }
 
   /** Returns the frame of a row in either format; empty if the row has no content. */
@@ -211,13 +202,12 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
               .thenApply(rows -> part(subject, id, part, rows)));
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
-        .thenApply(
-            all -> {
-              int length = parts.stream().mapToInt(part -> part.join().remaining()).sum();
-              ByteBuffer frame = ByteBuffer.allocate(length);
-              parts.forEach(part -> frame.put(part.join()));
-              return frame.array();
-            });
+        .thenApply(all -> {
+          int length = parts.stream().mapToInt(part -> part.join().remaining()).sum();
+          ByteBuffer frame = ByteBuffer.allocate(length);
+          parts.forEach(part -> frame.put(part.join()));
+          return frame.array();
+        });
   }
 
   private ByteBuffer part(Subject subject, long id, int part, AsyncResultSet rows) {
@@ -286,24 +276,20 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
               nextId,
               lastId,
               limit)
-          .thenCompose(
-              rows -> {
-                List<Row> page = new ArrayList<>();
-                rows.currentPage().forEach(page::add);
-                if (!size.isKnown()) {
-                  learnSizes(page);
-                }
-                return take(page, 0)
-                    .thenCompose(
-                        taken -> {
-                          if (isFull() || page.size() == limit) {
-                            return next();
-                          }
-                          return page.isEmpty() && usesIndex
-                              ? skipTo(bucket + 1)
-                              : advanceTo(bucket + 1);
-                        });
-              });
+          .thenCompose(rows -> {
+            List<Row> page = new ArrayList<>();
+            rows.currentPage().forEach(page::add);
+            if (!size.isKnown()) {
+              learnSizes(page);
+            }
+            return take(page, 0)
+                .thenCompose(taken -> {
+                  if (isFull() || page.size() == limit) {
+                    return next();
+                  }
+                  return page.isEmpty() && usesIndex ? skipTo(bucket + 1) : advanceTo(bucket + 1);
+                });
+          });
     }
 
     /**
@@ -375,11 +361,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
         }
       }
       return nextBuckets(subject, bucket, Buckets.bucket(toId), INDEX_ROWS)
-          .thenCompose(
-              next -> {
-                knownBuckets = next;
-                return advanceTo(next.isEmpty() ? Buckets.bucket(toId) + 1 : next.get(0));
-              });
+          .thenCompose(next -> {
+            knownBuckets = next;
+            return advanceTo(next.isEmpty() ? Buckets.bucket(toId) + 1 : next.get(0));
+          });
     }
   }
 }

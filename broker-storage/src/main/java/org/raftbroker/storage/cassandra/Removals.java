@@ -41,16 +41,13 @@ record Removals(Requests requests, Reads reads) {
     boolean dropsIndex = isLast && end == last && requests.omitsFirstBuckets();
     return reads
         .nextBuckets(subject, first, end, MAX_BUCKETS)
-        .thenCompose(
-            indexed ->
-                new Removal(
-                        requests, subject, toId, writtenByMillis * 1000 + 999, indexed, dropsIndex)
-                    .remove(first, end))
-        .thenCompose(
-            done ->
-                end == last
-                    ? CompletableFuture.completedFuture(toId)
-                    : skipGap(subject, end + 1, last).thenApply(next -> Buckets.firstId(next) - 1));
+        .thenCompose(indexed ->
+            new Removal(requests, subject, toId, writtenByMillis * 1000 + 999, indexed, dropsIndex)
+                .remove(first, end))
+        .thenCompose(done ->
+            end == last
+                ? CompletableFuture.completedFuture(toId)
+                : skipGap(subject, end + 1, last).thenApply(next -> Buckets.firstId(next) - 1));
   }
 
   /**
@@ -60,11 +57,10 @@ record Removals(Requests requests, Reads reads) {
   private CompletableFuture<Long> skipGap(Subject subject, long from, long last) {
     return requests
         .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), from, Buckets.lastId(from))
-        .thenCompose(
-            rows ->
-                rows.one() != null
-                    ? CompletableFuture.completedFuture(List.of(from))
-                    : reads.nextBuckets(subject, from, last, 1))
+        .thenCompose(rows ->
+            rows.one() != null
+                ? CompletableFuture.completedFuture(List.of(from))
+                : reads.nextBuckets(subject, from, last, 1))
         .thenApply(
             next -> Math.max(from, next.isEmpty() ? last - MAX_BUCKETS + 1 : next.get(0) - 1));
   }
@@ -98,11 +94,10 @@ record Removals(Requests requests, Reads reads) {
     private CompletableFuture<Void> removeBucket(long bucket, boolean isExpected) {
       return requests
           .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), bucket, toId)
-          .thenCompose(
-              rows ->
-                  isExpected || rows.remaining() > 0
-                      ? removeParts(rows).thenCompose(removed -> removeRows(bucket))
-                      : CompletableFuture.completedFuture(null));
+          .thenCompose(rows ->
+              isExpected || rows.remaining() > 0
+                  ? removeParts(rows).thenCompose(removed -> removeRows(bucket))
+                  : CompletableFuture.completedFuture(null));
     }
 
     private CompletableFuture<Void> removeParts(AsyncResultSet rows) {
@@ -136,18 +131,15 @@ record Removals(Requests requests, Reads reads) {
       long epoch = Buckets.epoch(bucket);
       if (dropsIndex && bucket == Buckets.bucket(toId)) {
         removed =
-            removed.thenCompose(
-                done ->
-                    removeIndex(
-                        at -> send(Cql.DELETE_EPOCHS, at, name, epoch),
-                        () -> requests.send(REMOVAL, Cql.SELECT_EPOCH, name, 0L, epoch)));
+            removed.thenCompose(done ->
+                removeIndex(
+                    at -> send(Cql.DELETE_EPOCHS, at, name, epoch),
+                    () -> requests.send(REMOVAL, Cql.SELECT_EPOCH, name, 0L, epoch)));
       }
-      return removed.thenCompose(
-          done ->
-              removeIndex(
-                  at -> send(Cql.DELETE_INDEX, at, name, epoch, bucket),
-                  () ->
-                      requests.send(REMOVAL, Cql.SELECT_BUCKETS, name, epoch, bucket, bucket, 1)));
+      return removed.thenCompose(done ->
+          removeIndex(
+              at -> send(Cql.DELETE_INDEX, at, name, epoch, bucket),
+              () -> requests.send(REMOVAL, Cql.SELECT_BUCKETS, name, epoch, bucket, bucket, 1)));
     }
 
     /**
@@ -161,13 +153,12 @@ record Removals(Requests requests, Reads reads) {
       return deleteAt
           .apply(micros)
           .thenCompose(done -> select.get())
-          .thenCompose(
-              rows ->
-                  rows.one() == null
-                      ? CompletableFuture.completedFuture(null)
-                      : deleteAt
-                          .apply(Lifetime.NEVER_MICROS)
-                          .exceptionallyCompose(Removal::ignoreRejection));
+          .thenCompose(rows ->
+              rows.one() == null
+                  ? CompletableFuture.completedFuture(null)
+                  : deleteAt
+                      .apply(Lifetime.NEVER_MICROS)
+                      .exceptionallyCompose(Removal::ignoreRejection));
     }
 
     private static CompletableFuture<Void> ignoreRejection(Throwable failure) {

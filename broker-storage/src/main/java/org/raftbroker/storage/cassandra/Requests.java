@@ -81,11 +81,10 @@ final class Requests {
     }
     return connection
         .administer(Schema::mayHaveMessageColumns)
-        .thenCompose(
-            found ->
-                found
-                    ? connection.refresh().thenApply(done -> true)
-                    : CompletableFuture.completedFuture(false));
+        .thenCompose(found ->
+            found
+                ? connection.refresh().thenApply(done -> true)
+                : CompletableFuture.completedFuture(false));
   }
 
   /** Returns the nodes that store a statement's partition; empty if they are unknown. */
@@ -268,16 +267,15 @@ final class Requests {
       }
       var unused =
           send(what, System.nanoTime(), connected -> statement.apply(connected, items.get(index)))
-              .whenComplete(
-                  (rows, failure) -> {
-                    if (failure != null) {
-                      done.completeExceptionally(failure);
-                    } else if (responded.incrementAndGet() == items.size()) {
-                      done.complete(null);
-                    } else {
-                      sendNext();
-                    }
-                  });
+              .whenComplete((rows, failure) -> {
+                if (failure != null) {
+                  done.completeExceptionally(failure);
+                } else if (responded.incrementAndGet() == items.size()) {
+                  done.complete(null);
+                } else {
+                  sendNext();
+                }
+              });
     }
   }
 }

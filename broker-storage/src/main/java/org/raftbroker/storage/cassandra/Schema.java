@@ -219,11 +219,10 @@ record Schema(CassandraConfig config, CqlSession session) {
                 "epochs", "subject = ' '",
                 "checkpoints", "shard = -1 AND incarnation = 0"));
     keys.keySet().retainAll(tables());
-    keys.forEach(
-        (table, key) -> {
-          session.execute("SELECT * FROM " + in(table) + " WHERE " + key);
-          session.execute("DELETE FROM " + in(table) + " WHERE " + key);
-        });
+    keys.forEach((table, key) -> {
+      session.execute("SELECT * FROM " + in(table) + " WHERE " + key);
+      session.execute("DELETE FROM " + in(table) + " WHERE " + key);
+    });
   }
 
   /**

@@ -62,12 +62,11 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
     String what = "a write of " + messages.size() + " messages";
     return writeIndex(what, missing(byPartition, startIds), nowMillis)
         .thenCompose(written -> writeParts(what, parts, nowMillis))
-        .thenCompose(
-            written ->
-                requests.sendAll(
-                    what,
-                    Batches.of(byPartition.values(), this::replicas),
-                    (connected, batch) -> insert(connected, batch, nowMillis)));
+        .thenCompose(written ->
+            requests.sendAll(
+                what,
+                Batches.of(byPartition.values(), this::replicas),
+                (connected, batch) -> insert(connected, batch, nowMillis)));
   }
 
   private record Partition(Subject subject, long bucket) {}
@@ -92,34 +91,30 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros, int l
       Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
     boolean indexesAll = LegacyFormat.INDEXED_FIRST_BUCKETS.appliesAt(level);
     Map<IndexRows.Key, Long> expiryByRow = new LinkedHashMap<>();
-    byPartition.forEach(
-        (partition, messages) -> {
-          long expiry =
-              messages.stream()
-                  .mapToLong(
-                      message -> Lifetime.expiryMicros(EvictedRange.keptUntilMillis(message)))
-                  .max()
-                  .orElseThrow();
-          Subject subject = partition.subject();
-          long epoch = Buckets.epoch(partition.bucket());
-          // Save most subjects the lookup: no bucket precedes bucket 0.
-          long firstBucket =
-              partition.bucket() == 0 ? 0 : Buckets.bucket(startIds.applyAsLong(subject));
-          if (indexesAll || epoch > Buckets.epoch(firstBucket)) {
-            expiryByRow.merge(new IndexRows.Key(subject, true, epoch), expiry, Math::max);
-          }
-          if (indexesAll || partition.bucket() > firstBucket) {
-            expiryByRow.merge(
-                new IndexRows.Key(subject, false, partition.bucket()), expiry, Math::max);
-          }
-        });
+    byPartition.forEach((partition, messages) -> {
+      long expiry =
+          messages.stream()
+              .mapToLong(message -> Lifetime.expiryMicros(EvictedRange.keptUntilMillis(message)))
+              .max()
+              .orElseThrow();
+      Subject subject = partition.subject();
+      long epoch = Buckets.epoch(partition.bucket());
+      // Save most subjects the lookup: no bucket precedes bucket 0.
+      long firstBucket =
+          partition.bucket() == 0 ? 0 : Buckets.bucket(startIds.applyAsLong(subject));
+      if (indexesAll || epoch > Buckets.epoch(firstBucket)) {
+        expiryByRow.merge(new IndexRows.Key(subject, true, epoch), expiry, Math::max);
+      }
+      if (indexesAll || partition.bucket() > firstBucket) {
+        expiryByRow.merge(new IndexRows.Key(subject, false, partition.bucket()), expiry, Math::max);
+      }
+    });
     List<Needed> missing = new ArrayList<>();
-    expiryByRow.forEach(
-        (row, expiry) -> {
-          if (!index.covers(row, expiry)) {
-            missing.add(new Needed(row, index.lifetime(row, expiry)));
-          }
-        });
+    expiryByRow.forEach((row, expiry) -> {
+      if (!index.covers(row, expiry)) {
+        missing.add(new Needed(row, index.lifetime(row, expiry)));
+      }
+    });
     return missing;
   }
 

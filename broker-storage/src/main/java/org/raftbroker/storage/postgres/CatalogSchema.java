@@ -139,7 +139,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
         SELECT privilege || ' on ' || name
         FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids', 'snapshots', 'snapshot_pages', 'snapshot_deltas', 'recoveries']) AS name,
           unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege
-        WHERE NOT has_table_privilege(to_regclass(name), privilege)""";
+        WHERE NOT has_table_privilege(to_regclass(name), privilege)\
+        """;
     List<String> missing = Sql.query(connection, sql, row -> row.getString(1));
     if (!missing.isEmpty()) {
       throw new ArchiveException(

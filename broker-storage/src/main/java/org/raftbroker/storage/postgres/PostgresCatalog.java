@@ -172,12 +172,9 @@ public final class PostgresCatalog implements Catalog {
   public void claim(String archiveId) {
     if (!isClaimedBy(archiveId)) {
       database.migrate(FeatureLevel.ISOLATION);
-      database.call(
-          connection ->
-              Sql.update(
-                  connection,
-                  "UPDATE cluster SET archive_id = ? WHERE archive_id IS NULL",
-                  archiveId));
+      database.call(connection ->
+          Sql.update(
+              connection, "UPDATE cluster SET archive_id = ? WHERE archive_id IS NULL", archiveId));
       var unused = isClaimedBy(archiveId); // another cluster may have claimed it first
     }
   }
@@ -241,13 +238,12 @@ public final class PostgresCatalog implements Catalog {
 
   @Override
   public void open(int shard, Incarnation incarnation) {
-    database.call(
-        connection -> {
-          if (!begin(connection, new HashRange(shard, firstShards), incarnation)) {
-            requireNotTakenOver(shard, incarnation, newest(connection, shard));
-          }
-          return true;
-        });
+    database.call(connection -> {
+      if (!begin(connection, new HashRange(shard, firstShards), incarnation)) {
+        requireNotTakenOver(shard, incarnation, newest(connection, shard));
+      }
+      return true;
+    });
   }
 
   /**
@@ -285,21 +281,20 @@ public final class PostgresCatalog implements Catalog {
    */
   @Override
   public void record(ArchiveStep step) {
-    writeSubjects(
-        connection -> {
-          if (advance(connection, step)) {
-            for (int from = 0; from < step.forgotten().size(); from += MAX_ROWS) {
-              delete(connection, page(step.forgotten(), from));
-            }
-            for (int from = 0; from < step.subjects().size(); from += MAX_ROWS) {
-              upsertSubjects(connection, step, page(step.subjects(), from));
-            }
-            for (int from = 0; from < step.reserved().size(); from += MAX_ROWS) {
-              upsertReserved(connection, page(step.reserved(), from));
-            }
-          }
-          return true;
-        });
+    writeSubjects(connection -> {
+      if (advance(connection, step)) {
+        for (int from = 0; from < step.forgotten().size(); from += MAX_ROWS) {
+          delete(connection, page(step.forgotten(), from));
+        }
+        for (int from = 0; from < step.subjects().size(); from += MAX_ROWS) {
+          upsertSubjects(connection, step, page(step.subjects(), from));
+        }
+        for (int from = 0; from < step.reserved().size(); from += MAX_ROWS) {
+          upsertReserved(connection, page(step.reserved(), from));
+        }
+      }
+      return true;
+    });
   }
 
   @Override
@@ -323,30 +318,29 @@ public final class PostgresCatalog implements Catalog {
             state.backlogMessages(),
             nowMillis,
             recoveryPointMillis);
-    return writeSubjects(
-        connection -> {
-          // Register the incarnation first, because the catalog may be empty or may predate the
-          // last recovery.
-          boolean isNew =
-              begin(
-                  connection,
-                  new HashRange(shard, Math.max(firstShards, range.modulus())),
-                  state.incarnation());
-          boolean isTakeover = isNew && state.incarnation().isOfRecovery();
-          if (isTakeover) {
-            deleteUnwritten(connection, all, range::contains);
-          }
-          boolean wasBehind = advance(connection, all) || isTakeover;
-          while (wasBehind && pages.hasNext()) {
-            Page page = pages.next();
-            upsertSubjects(connection, all, page.subjects());
-            upsertReserved(connection, page.reserved());
-          }
-          if (wasBehind) {
-            deleteUnwritten(connection, all, isForgotten);
-          }
-          return wasBehind;
-        });
+    return writeSubjects(connection -> {
+      // Register the incarnation first, because the catalog may be empty or may predate the
+      // last recovery.
+      boolean isNew =
+          begin(
+              connection,
+              new HashRange(shard, Math.max(firstShards, range.modulus())),
+              state.incarnation());
+      boolean isTakeover = isNew && state.incarnation().isOfRecovery();
+      if (isTakeover) {
+        deleteUnwritten(connection, all, range::contains);
+      }
+      boolean wasBehind = advance(connection, all) || isTakeover;
+      while (wasBehind && pages.hasNext()) {
+        Page page = pages.next();
+        upsertSubjects(connection, all, page.subjects());
+        upsertReserved(connection, page.reserved());
+      }
+      if (wasBehind) {
+        deleteUnwritten(connection, all, isForgotten);
+      }
+      return wasBehind;
+    });
   }
 
   /**
@@ -547,9 +541,8 @@ public final class PostgresCatalog implements Catalog {
             + " to_jsonb(subjects) ->> 'removed_id',"
             + " coalesce(to_jsonb(subjects) ->> 'expiring_id', '-1') FROM subjects"
             + " WHERE shard = ? AND name > ? ORDER BY name LIMIT ?";
-    return database.call(
-        connection ->
-            Sql.query(connection, sql, PostgresCatalog::archivedSubject, shard, afterName, limit));
+    return database.call(connection ->
+        Sql.query(connection, sql, PostgresCatalog::archivedSubject, shard, afterName, limit));
   }
 
   private static ArchivedSubject archivedSubject(ResultSet row) throws SQLException {

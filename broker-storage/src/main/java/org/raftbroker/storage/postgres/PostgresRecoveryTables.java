@@ -92,15 +92,14 @@ final class PostgresRecoveryTables implements RecoveryTables {
         "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
             + " shard = ? AND incarnation = ? AND archived_index = ?";
     var unused =
-        database.call(
-            connection ->
-                Sql.update(
-                    connection,
-                    sql,
-                    logMillis,
-                    shard,
-                    state.incarnation().number(),
-                    state.archivedIndex()));
+        database.call(connection ->
+            Sql.update(
+                connection,
+                sql,
+                logMillis,
+                shard,
+                state.incarnation().number(),
+                state.archivedIndex()));
   }
 
   @Override
@@ -124,9 +123,8 @@ final class PostgresRecoveryTables implements RecoveryTables {
   @Override
   public void putPage(HashRange range, String sha256, byte[] content) {
     String sql = "INSERT INTO snapshot_pages VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING";
-    database.call(
-        connection ->
-            Sql.update(connection, sql, range.number(), range.modulus(), sha256, content));
+    database.call(connection ->
+        Sql.update(connection, sql, range.number(), range.modulus(), sha256, content));
   }
 
   @Override
@@ -142,29 +140,26 @@ final class PostgresRecoveryTables implements RecoveryTables {
   @Override
   public void putDelta(HashRange range, long baseId, int sequence, byte[] content) {
     String sql = "INSERT INTO snapshot_deltas VALUES (?, ?, ?, ?, ?)";
-    database.call(
-        connection ->
-            Sql.update(
-                connection, sql, range.number(), range.modulus(), baseId, sequence, content));
+    database.call(connection ->
+        Sql.update(connection, sql, range.number(), range.modulus(), baseId, sequence, content));
   }
 
   @Override
   public void save(Snapshot snapshot, Incarnation incarnation) {
     HashRange range = snapshot.range();
     List<Snapshot> replaced =
-        database.call(
-            connection -> {
-              // The heartbeat locks the shard's row, so no other leader deletes rows after a check.
-              require(heartbeat(connection, range.number(), incarnation), range);
-              OptionalInt savedDeltas = savedDeltas(connection, snapshot);
-              List<Snapshot> previous =
-                  savedDeltas.isPresent() ? List.of() : replaceBase(connection, snapshot);
-              if (snapshot.baseId() != 0 || supportsDeltas(connection)) {
-                extend(connection, snapshot, savedDeltas.orElse(0));
-              }
-              delete(connection, DELETE_SUPERSEDED, range.number(), range.modulus());
-              return previous;
-            });
+        database.call(connection -> {
+          // The heartbeat locks the shard's row, so no other leader deletes rows after a check.
+          require(heartbeat(connection, range.number(), incarnation), range);
+          OptionalInt savedDeltas = savedDeltas(connection, snapshot);
+          List<Snapshot> previous =
+              savedDeltas.isPresent() ? List.of() : replaceBase(connection, snapshot);
+          if (snapshot.baseId() != 0 || supportsDeltas(connection)) {
+            extend(connection, snapshot, savedDeltas.orElse(0));
+          }
+          delete(connection, DELETE_SUPERSEDED, range.number(), range.modulus());
+          return previous;
+        });
     replaced.forEach(previous -> deleteUnused(snapshot, previous, incarnation));
   }
 
@@ -308,32 +303,30 @@ final class PostgresRecoveryTables implements RecoveryTables {
     String isSaved =
         "SELECT 1 FROM snapshots WHERE shard = ? AND modulus = ? AND taken_at_millis = ?";
     HashRange range = saved.range();
-    database.call(
-        connection ->
-            heartbeat(connection, range.number(), incarnation)
-                && !Sql.query(
-                        connection,
-                        isSaved,
-                        row -> true,
-                        range.number(),
-                        range.modulus(),
-                        saved.takenAtMillis())
-                    .isEmpty()
-                && Sql.update(connection, sql, values) > 0);
+    database.call(connection ->
+        heartbeat(connection, range.number(), incarnation)
+            && !Sql.query(
+                    connection,
+                    isSaved,
+                    row -> true,
+                    range.number(),
+                    range.modulus(),
+                    saved.takenAtMillis())
+                .isEmpty()
+            && Sql.update(connection, sql, values) > 0);
   }
 
   @Override
   public void discardSnapshots(HashRange range, Recovery recovery) {
-    database.call(
-        connection ->
-            isMigrated(connection)
-                && delete(
-                    connection,
-                    DISCARD,
-                    range.modulus(),
-                    range.number(),
-                    recovery.logMillis(),
-                    recovery.timeMillis()));
+    database.call(connection ->
+        isMigrated(connection)
+            && delete(
+                connection,
+                DISCARD,
+                range.modulus(),
+                range.number(),
+                recovery.logMillis(),
+                recovery.timeMillis()));
   }
 
   @Override
@@ -356,9 +349,8 @@ final class PostgresRecoveryTables implements RecoveryTables {
   @Override
   public long lastChangeMillis(int shard) {
     String sql = "SELECT max(updated_at) FROM subjects WHERE shard = ?";
-    return database.call(
-        connection ->
-            Sql.query(connection, sql, row -> PostgresCatalog.millis(row, 1), shard).get(0));
+    return database.call(connection ->
+        Sql.query(connection, sql, row -> PostgresCatalog.millis(row, 1), shard).get(0));
   }
 
   @Override
@@ -438,9 +430,8 @@ final class PostgresRecoveryTables implements RecoveryTables {
   }
 
   private <T> List<T> query(String sql, Sql.RowReader<T> reader, Object... values) {
-    return database.call(
-        connection ->
-            isMigrated(connection) ? Sql.query(connection, sql, reader, values) : List.of());
+    return database.call(connection ->
+        isMigrated(connection) ? Sql.query(connection, sql, reader, values) : List.of());
   }
 
   private static boolean isMigrated(Connection connection) throws SQLException {

@@ -450,11 +450,10 @@ final class Database implements AutoCloseable {
     var levels = whileOpen("list", () -> db.getColumnFamilyMetaData(family)).levels();
     boolean hasTombstones =
         levels.get(levels.size() - 1).files().stream()
-            .anyMatch(
-                file ->
-                    file.numDeletions() > 0
-                        && Arrays.compareUnsigned(file.smallestKey(), end) < 0
-                        && Arrays.compareUnsigned(file.largestKey(), from) >= 0);
+            .anyMatch(file ->
+                file.numDeletions() > 0
+                    && Arrays.compareUnsigned(file.smallestKey(), end) < 0
+                    && Arrays.compareUnsigned(file.largestKey(), from) >= 0);
     return bytes + (hasTombstones ? compact(family, from, end, forcedOptions) : 0);
   }
 

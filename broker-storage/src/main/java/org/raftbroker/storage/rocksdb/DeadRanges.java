@@ -161,9 +161,8 @@ final class DeadRanges {
   private NavigableMap<byte[], Long> listFiles() {
     NavigableMap<byte[], Long> bytesByEnd = new TreeMap<>(ORDER);
     db.files(family)
-        .forEach(
-            file ->
-                bytesByEnd.merge(joined(file.largestKey(), new byte[1]), file.size(), Long::sum));
+        .forEach(file ->
+            bytesByEnd.merge(joined(file.largestKey(), new byte[1]), file.size(), Long::sum));
     return bytesByEnd;
   }
 

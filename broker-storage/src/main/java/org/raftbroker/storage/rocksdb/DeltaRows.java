@@ -154,12 +154,11 @@ final class DeltaRows {
       batch.deleteRange(Rows.numbers(rowTag, epoch), Rows.after(rowTag, epoch));
     }
     List<Map.Entry<CursorKey, byte[]>> values = new ArrayList<>(changed.size());
-    changed.forEach(
-        (key, value) -> {
-          if (!endedEpochs.contains(key.epoch())) {
-            values.add(Map.entry(key, encoder.apply(value)));
-          }
-        });
+    changed.forEach((key, value) -> {
+      if (!endedEpochs.contains(key.epoch())) {
+        values.add(Map.entry(key, encoder.apply(value)));
+      }
+    });
     if (!values.isEmpty()) {
       batch.put(Rows.numbers(deltaTag, logIndex), encode(values));
     }

@@ -307,13 +307,12 @@ final class GroupRows {
           messageKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()),
           changed
               .getValue()
-              .map(
-                  letter ->
-                      LogDeadLetter.newBuilder()
-                          .setBody(letter.getBody())
-                          .putAllHeaders(letter.getHeadersMap())
-                          .build()
-                          .toByteArray()));
+              .map(letter ->
+                  LogDeadLetter.newBuilder()
+                      .setBody(letter.getBody())
+                      .putAllHeaders(letter.getHeadersMap())
+                      .build()
+                      .toByteArray()));
     }
 
     for (long groupId : changes.endedGroups()) {

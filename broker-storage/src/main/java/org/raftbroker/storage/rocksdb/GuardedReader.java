@@ -48,13 +48,12 @@ public final class GuardedReader extends RocksShardReader {
 
   public Extent extent() {
     Extent extent =
-        readIfServed(
-            current ->
-                new Extent(
-                    current.diskBytes(),
-                    current.subjects(),
-                    current.reader().archive(),
-                    current.reader().split().isPruning()));
+        readIfServed(current ->
+            new Extent(
+                current.diskBytes(),
+                current.subjects(),
+                current.reader().archive(),
+                current.reader().split().isPruning()));
     return extent == null ? Extent.NOTHING : extent;
   }
 
@@ -65,16 +64,14 @@ public final class GuardedReader extends RocksShardReader {
 
   @Override
   <T extends @Nullable Object> T read(Subject subject, Function<RocksShardStore, T> action) {
-    return read(
-        current -> {
-          T response = action.apply(current);
-          // Check the hash range after the read, because a split may be applied during the read.
-          if (!current.split.range().contains(subject)) {
-            throw new NotServedException(
-                "a split has moved \"" + subject + "\" out of shard " + shard);
-          }
-          return response;
-        });
+    return read(current -> {
+      T response = action.apply(current);
+      // Check the hash range after the read, because a split may be applied during the read.
+      if (!current.split.range().contains(subject)) {
+        throw new NotServedException("a split has moved \"" + subject + "\" out of shard " + shard);
+      }
+      return response;
+    });
   }
 
   @Override

@@ -158,13 +158,11 @@ final class LogCleaner {
     int count = db.frameFiles();
     NavigableMap<Long, Long> bytesByEnd = new TreeMap<>();
     db.files(db.frames())
-        .forEach(
-            file ->
-                bytesByEnd.merge(Rows.number(file.largestKey(), 0) + 1, file.size(), Long::sum));
+        .forEach(file ->
+            bytesByEnd.merge(Rows.number(file.largestKey(), 0) + 1, file.size(), Long::sum));
     files.clear();
-    bytesByEnd.forEach(
-        (end, bytes) ->
-            files.put(end, new Segment(files.isEmpty() ? 0 : files.lastKey(), end, bytes)));
+    bytesByEnd.forEach((end, bytes) ->
+        files.put(end, new Segment(files.isEmpty() ? 0 : files.lastKey(), end, bytes)));
     dead.divide(files.navigableKeySet());
     listedFiles = count;
     return files;

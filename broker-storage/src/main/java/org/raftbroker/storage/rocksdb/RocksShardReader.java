@@ -197,25 +197,24 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public List<KnownSubject> subjects(String prefix, String afterName, int limit) {
-    return read(
-        store -> {
-          byte[] first = Rows.subjectKey(prefix);
-          byte[] next = Rows.subjectKey(afterName + '\0');
-          return store.db.list(
-              store.db.rows,
-              Arrays.compareUnsigned(next, first) > 0 ? next : first,
-              Rows.afterPrefix(first),
-              limit,
-              row -> {
-                Subject subject = Subject.accepted(Rows.text(row.key(), 0));
-                return store.split.range().contains(subject)
-                    ? new KnownSubject(
-                        subject,
-                        converted(store, store.subjectRows.complete(subject, row.value())),
-                        store.reader().settings(subject))
-                    : null;
-              });
-        });
+    return read(store -> {
+      byte[] first = Rows.subjectKey(prefix);
+      byte[] next = Rows.subjectKey(afterName + '\0');
+      return store.db.list(
+          store.db.rows,
+          Arrays.compareUnsigned(next, first) > 0 ? next : first,
+          Rows.afterPrefix(first),
+          limit,
+          row -> {
+            Subject subject = Subject.accepted(Rows.text(row.key(), 0));
+            return store.split.range().contains(subject)
+                ? new KnownSubject(
+                    subject,
+                    converted(store, store.subjectRows.complete(subject, row.value())),
+                    store.reader().settings(subject))
+                : null;
+          });
+    });
   }
 
   @Override
@@ -227,35 +226,32 @@ abstract class RocksShardReader implements ShardReader {
   @Override
   public List<KnownSubject> archiveRemovalsDue(
       @Nullable SubjectState after, long heldBeforeMillis, int limit) {
-    return read(
-        store -> {
-          long fromNumber = after == null ? 0 : after.number() + 1;
-          if (!store.reader().archive().isTiered(store.reader().level())) {
-            return named(
-                store, Rows.REMOVAL, fromNumber, limit, (subject, row) -> known(store, subject));
-          }
-          return store.db.list(
-              store.db.rows,
-              Rows.numbers(
-                  Rows.ARCHIVE_REMOVAL,
-                  after == null ? 0 : after.hold().backupMillis(),
-                  fromNumber),
-              Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis),
-              limit,
-              row -> {
-                Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
-                KnownSubject known =
-                    subject == null || !store.split.range().contains(subject)
-                        ? null
-                        : known(store, subject);
-                // Recheck the backup hold, because a log entry may have started a new hold since
-                // the row
-                // was read.
-                return known != null && known.state().hold().backupMillis() < heldBeforeMillis
-                    ? known
-                    : null;
-              });
-        });
+    return read(store -> {
+      long fromNumber = after == null ? 0 : after.number() + 1;
+      if (!store.reader().archive().isTiered(store.reader().level())) {
+        return named(
+            store, Rows.REMOVAL, fromNumber, limit, (subject, row) -> known(store, subject));
+      }
+      return store.db.list(
+          store.db.rows,
+          Rows.numbers(
+              Rows.ARCHIVE_REMOVAL, after == null ? 0 : after.hold().backupMillis(), fromNumber),
+          Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis),
+          limit,
+          row -> {
+            Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
+            KnownSubject known =
+                subject == null || !store.split.range().contains(subject)
+                    ? null
+                    : known(store, subject);
+            // Recheck the backup hold, because a log entry may have started a new hold since
+            // the row
+            // was read.
+            return known != null && known.state().hold().backupMillis() < heldBeforeMillis
+                ? known
+                : null;
+          });
+    });
   }
 
   private static @Nullable KnownSubject known(RocksShardStore store, Subject subject) {
@@ -292,16 +288,14 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public List<AgingSubject> aging(long afterNumber, int limit) {
-    return read(
-        store ->
-            named(
-                store,
-                Rows.AGING,
-                afterNumber + 1,
-                limit,
-                (subject, row) ->
-                    new AgingSubject(
-                        subject, Rows.number(row.key(), 0), Rows.valueOf(row.value()))));
+    return read(store ->
+        named(
+            store,
+            Rows.AGING,
+            afterNumber + 1,
+            limit,
+            (subject, row) ->
+                new AgingSubject(subject, Rows.number(row.key(), 0), Rows.valueOf(row.value()))));
   }
 
   @Override
@@ -457,28 +451,27 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes) {
-    return read(
-        store ->
-            backlog(
-                store,
-                afterIndex,
-                new Predicate<>() {
-                  private long lastIndex;
-                  private long runMessages;
-                  private long runBytes;
+    return read(store ->
+        backlog(
+            store,
+            afterIndex,
+            new Predicate<>() {
+              private long lastIndex;
+              private long runMessages;
+              private long runBytes;
 
-                  @Override
-                  public boolean test(BacklogRange run) {
-                    boolean full = runMessages >= maxMessages || runBytes >= maxBytes;
-                    if (full && run.logIndex() != lastIndex) {
-                      return false;
-                    }
-                    lastIndex = run.logIndex();
-                    runMessages += Math.max(1, run.messages());
-                    runBytes += run.bytes();
-                    return true;
-                  }
-                }));
+              @Override
+              public boolean test(BacklogRange run) {
+                boolean full = runMessages >= maxMessages || runBytes >= maxBytes;
+                if (full && run.logIndex() != lastIndex) {
+                  return false;
+                }
+                lastIndex = run.logIndex();
+                runMessages += Math.max(1, run.messages());
+                runBytes += run.bytes();
+                return true;
+              }
+            }));
   }
 
   /**
@@ -507,16 +500,15 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public boolean hasRemovable(long nowMillis) {
-    return read(
-        store -> {
-          // With an archive, ignore unreadable messages below feature level 3, because the archiver
-          // removes them.
-          return isAnyUntil(store, Rows.EXPIRES, store.nextExpires, nowMillis)
-              || isAnyUntil(store, Rows.FORGETS, store.nextForgets, nowMillis)
-              || ((!store.reader().archive().open()
-                      || store.reader().archive().isTiered(store.reader().level()))
-                  && !store.reader().removalsDue(1).isEmpty());
-        });
+    return read(store -> {
+      // With an archive, ignore unreadable messages below feature level 3, because the archiver
+      // removes them.
+      return isAnyUntil(store, Rows.EXPIRES, store.nextExpires, nowMillis)
+          || isAnyUntil(store, Rows.FORGETS, store.nextForgets, nowMillis)
+          || ((!store.reader().archive().open()
+                  || store.reader().archive().isTiered(store.reader().level()))
+              && !store.reader().removalsDue(1).isEmpty());
+    });
   }
 
   private static boolean isAnyUntil(RocksShardStore store, byte tag, byte[] from, long timeMillis) {
@@ -604,13 +596,12 @@ abstract class RocksShardReader implements ShardReader {
     return read(
         subject,
         store ->
-            store.consistently(
-                () ->
-                    store.timers.withOpenIds(
-                        store.cursors,
-                        new GroupChanges.CursorKey(group.epoch(), subject),
-                        fromId,
-                        limit)));
+            store.consistently(() ->
+                store.timers.withOpenIds(
+                    store.cursors,
+                    new GroupChanges.CursorKey(group.epoch(), subject),
+                    fromId,
+                    limit)));
   }
 
   @Override
@@ -626,9 +617,8 @@ abstract class RocksShardReader implements ShardReader {
   @Override
   public List<LogDeadLetter> deadLetters(
       Group group, String afterSubject, long afterId, int limit) {
-    return read(
-        store ->
-            store.groups.deadLetters(group, afterSubject, afterId, limit, store.split.range()));
+    return read(store ->
+        store.groups.deadLetters(group, afterSubject, afterId, limit, store.split.range()));
   }
 
   @Override
@@ -660,15 +650,12 @@ abstract class RocksShardReader implements ShardReader {
 
   @Override
   public Map<JournalPage.Range, List<StoredMessage>> prefetch(List<JournalPage.Range> ranges) {
-    return read(
-        store ->
-            store.log.messages(
-                ranges,
-                store.position,
-                store.groups,
-                subject ->
-                    store.split.range().contains(subject)
-                        ? store.subjectRows.lagging(subject)
-                        : null));
+    return read(store ->
+        store.log.messages(
+            ranges,
+            store.position,
+            store.groups,
+            subject ->
+                store.split.range().contains(subject) ? store.subjectRows.lagging(subject) : null));
   }
 }

@@ -553,15 +553,14 @@ public final class RocksShardStore implements AutoCloseable {
             rowsByOrigin
                 .computeIfAbsent(Rows.number(row.key(), 0), o -> new ArrayList<>())
                 .add(OriginRow.of(row.value())));
-    rowsByOrigin.forEach(
-        (origin, outcomes) -> {
-          outcomes.sort(Comparator.comparingLong(OriginRow::sequence));
-          OriginState state = OriginState.NEW;
-          for (OriginRow row : outcomes) {
-            state = state.applied(row.sequence(), row.timeMillis(), row.outcome());
-          }
-          origins.put(origin, state);
-        });
+    rowsByOrigin.forEach((origin, outcomes) -> {
+      outcomes.sort(Comparator.comparingLong(OriginRow::sequence));
+      OriginState state = OriginState.NEW;
+      for (OriginRow row : outcomes) {
+        state = state.applied(row.sequence(), row.timeMillis(), row.outcome());
+      }
+      origins.put(origin, state);
+    });
   }
 
   private void loadSettings() {

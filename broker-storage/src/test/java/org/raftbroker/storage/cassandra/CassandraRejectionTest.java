@@ -201,10 +201,9 @@ final class CassandraRejectionTest {
                 4 << 20)) {
       await()
           .atMost(Duration.ofSeconds(60))
-          .untilAsserted(
-              () ->
-                  assertThat(scheduler.tasks().problems())
-                      .anyMatch(problem -> problem.contains("no archive in keyspace mistyped")));
+          .untilAsserted(() ->
+              assertThat(scheduler.tasks().problems())
+                  .anyMatch(problem -> problem.contains("no archive in keyspace mistyped")));
 
       assertThat(archive.message(ORDERS, 1)).isCompletedExceptionally();
     }

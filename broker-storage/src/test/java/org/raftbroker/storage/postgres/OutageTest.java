@@ -103,16 +103,15 @@ final class OutageTest {
       Duration limit =
           config.connectTimeout().multipliedBy(2).plus(config.queryTimeout()).plusSeconds(2);
 
-      TestPostgres.suspend(
-          () -> {
-            for (int i = 0; i < 2; i++) {
-              long start = System.nanoTime();
-              assertThatThrownBy(() -> catalog.record(step(1)))
-                  .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached");
-              assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(limit);
-            }
-          });
+      TestPostgres.suspend(() -> {
+        for (int i = 0; i < 2; i++) {
+          long start = System.nanoTime();
+          assertThatThrownBy(() -> catalog.record(step(1)))
+              .isInstanceOf(ArchiveException.class)
+              .hasMessageContaining("cannot be reached");
+          assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(limit);
+        }
+      });
 
       catalog.record(step(2));
       assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(2);
@@ -122,11 +121,10 @@ final class OutageTest {
   @Test
   void recoversIfServerIsSuspendedAtFirstConnection() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
-      TestPostgres.suspend(
-          () ->
-              assertThatThrownBy(() -> catalog.shard(0))
-                  .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached"));
+      TestPostgres.suspend(() ->
+          assertThatThrownBy(() -> catalog.shard(0))
+              .isInstanceOf(ArchiveException.class)
+              .hasMessageContaining("cannot be reached"));
 
       assertThat(catalog.shard(0)).isEmpty();
     }
@@ -138,11 +136,10 @@ final class OutageTest {
       catalog.open(0, LIFE);
       catalog.record(step(1));
 
-      TestPostgres.restart(
-          () ->
-              assertThatThrownBy(() -> catalog.record(step(2)))
-                  .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached"));
+      TestPostgres.restart(() ->
+          assertThatThrownBy(() -> catalog.record(step(2)))
+              .isInstanceOf(ArchiveException.class)
+              .hasMessageContaining("cannot be reached"));
 
       catalog.record(step(3));
       assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(3);
@@ -181,10 +178,9 @@ final class OutageTest {
       disconnect(user);
       await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThatThrownBy(() -> catalog.record(step(1)))
-                      .hasMessageContaining("is read-only"));
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> catalog.record(step(1)))
+                  .hasMessageContaining("is read-only"));
 
       TestPostgres.sql("ALTER ROLE " + user + " RESET ALL"); // affects only new sessions
       catalog.record(step(2));
@@ -234,12 +230,11 @@ final class OutageTest {
     logger.addAppender(logged);
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       catalog.shard(0);
-      TestPostgres.restart(
-          () -> {
-            for (int i = 0; i < 5; i++) {
-              assertThatThrownBy(() -> catalog.shard(0)).isInstanceOf(ArchiveException.class);
-            }
-          });
+      TestPostgres.restart(() -> {
+        for (int i = 0; i < 5; i++) {
+          assertThatThrownBy(() -> catalog.shard(0)).isInstanceOf(ArchiveException.class);
+        }
+      });
       catalog.shard(0);
       catalog.shard(0);
     } finally {

@@ -293,11 +293,9 @@ final class PostgresCatalogTest {
         .hasMessageContaining("another cluster has taken over shard 0")
         .hasMessageContaining("incarnation 2 has started, with a different Raft log");
 
-    assertThatThrownBy(
-            () ->
-                catalog.record(
-                    new ArchiveStep(
-                        0, second, -1, 1, List.of(), List.of(), List.of(), 0, NOW, NOW)))
+    assertThatThrownBy(() ->
+            catalog.record(
+                new ArchiveStep(0, second, -1, 1, List.of(), List.of(), List.of(), 0, NOW, NOW)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
     catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), List.of(), 0, NOW, NOW));
@@ -572,13 +570,12 @@ final class PostgresCatalogTest {
 
     together(
         nodes.stream()
-            .map(
-                node ->
-                    (Callable<Object>)
-                        () -> {
-                          node.open(0, lifetime(1));
-                          return node.shard(0);
-                        })
+            .map(node ->
+                (Callable<Object>)
+                    () -> {
+                      node.open(0, lifetime(1));
+                      return node.shard(0);
+                    })
             .toList());
 
     nodes.forEach(PostgresCatalog::close);
@@ -645,7 +642,8 @@ final class PostgresCatalogTest {
             FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0
             WHERE c.relnamespace = '%s'::regnamespace AND c.relkind = 'r'
               AND c.relname <> 'flyway_schema_history'
-              AND (col_description(c.oid, a.attnum) IS NULL OR obj_description(c.oid) IS NULL)"""
+              AND (col_description(c.oid, a.attnum) IS NULL OR obj_description(c.oid) IS NULL)\
+            """
                 .formatted(config.schema()));
 
     assertThat(unexplained).isNull();
@@ -711,11 +709,10 @@ final class PostgresCatalogTest {
       List<Future<Object>> futures = new ArrayList<>();
       for (Callable<Object> call : calls) {
         futures.add(
-            threads.submit(
-                () -> {
-                  barrier.await();
-                  return call.call();
-                }));
+            threads.submit(() -> {
+              barrier.await();
+              return call.call();
+            }));
       }
       for (Future<Object> future : futures) {
         future.get();

@@ -121,11 +121,10 @@ final class DeltaRowsTest {
       assertThat(rows.list(from, 5, HashRange.ALL))
           .isEqualTo(
               expected.values().stream()
-                  .filter(
-                      each ->
-                          each.epoch() == from.epoch()
-                              && each.bucket() == from.bucket()
-                              && each.compareTo(from) >= 0)
+                  .filter(each ->
+                      each.epoch() == from.epoch()
+                          && each.bucket() == from.bucket()
+                          && each.compareTo(from) >= 0)
                   .sorted()
                   .limit(5)
                   .toList());
@@ -147,16 +146,15 @@ final class DeltaRowsTest {
     AtomicBoolean isDone = new AtomicBoolean();
 
     CompletableFuture<Void> reads =
-        CompletableFuture.runAsync(
-            () -> {
-              while (!isDone.get()) {
-                assertThat(rows.list(Pending.start(1, 0), 2 * SUBJECTS, HashRange.ALL))
-                    .isSorted()
-                    .map(Pending::subject)
-                    .doesNotHaveDuplicates()
-                    .hasSize(SUBJECTS);
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (!isDone.get()) {
+            assertThat(rows.list(Pending.start(1, 0), 2 * SUBJECTS, HashRange.ALL))
+                .isSorted()
+                .map(Pending::subject)
+                .doesNotHaveDuplicates()
+                .hasSize(SUBJECTS);
+          }
+        });
     try {
       for (int entry = 0; entry < 10_000; entry++) {
         schedule(rows, key(1, random.nextInt(SUBJECTS)), random.nextInt(9));

@@ -278,12 +278,9 @@ final class GarbageCollectorTest {
               random.nextInt(4) == 0 ? now + 1 + random.nextInt(20_000) : 0));
     }
     retained.addAll(messages);
-    apply(
-        entry ->
-            messages.forEach(
-                each ->
-                    entry.append(
-                        each.subject, each.body.getBytes(ISO_8859_1), each.expiresAtMillis)));
+    apply(entry ->
+        messages.forEach(each ->
+            entry.append(each.subject, each.body.getBytes(ISO_8859_1), each.expiresAtMillis)));
   }
 
   private void expire() {
@@ -312,12 +309,11 @@ final class GarbageCollectorTest {
 
   private void apply(Consumer<EntryWriter> commands) {
     long timeMillis = now;
-    log.add(
-        target -> {
-          EntryWriter entry = entry(target, timeMillis);
-          commands.accept(entry);
-          entry.write();
-        });
+    log.add(target -> {
+      EntryWriter entry = entry(target, timeMillis);
+      commands.accept(entry);
+      entry.write();
+    });
     log.get(log.size() - 1).accept(store);
   }
 

@@ -70,11 +70,10 @@ final class MessageLogTest {
     assertThat(store.reader().firstIdAtOrAfter(ORDERS, 7)).isEqualTo(7);
     assertThat(store.reader().read(ORDERS, 1, MIB))
         .hasSize(25)
-        .allSatisfy(
-            read ->
-                assertThat(store.reader().message(ORDERS, read.id()))
-                    .usingRecursiveComparison()
-                    .isEqualTo(read));
+        .allSatisfy(read ->
+            assertThat(store.reader().message(ORDERS, read.id()))
+                .usingRecursiveComparison()
+                .isEqualTo(read));
   }
 
   @Test
@@ -364,12 +363,11 @@ final class MessageLogTest {
 
     assertThat(store.reader().prefetch(page.ranges()))
         .hasSize(100)
-        .allSatisfy(
-            (range, messages) ->
-                assertThat(messages)
-                    .singleElement()
-                    .usingRecursiveComparison()
-                    .isEqualTo(store.reader().message(range.subject(), range.fromId())));
+        .allSatisfy((range, messages) ->
+            assertThat(messages)
+                .singleElement()
+                .usingRecursiveComparison()
+                .isEqualTo(store.reader().message(range.subject(), range.fromId())));
   }
 
   @Test
@@ -388,15 +386,10 @@ final class MessageLogTest {
 
       assertThat(store.reader().prefetch(selected))
           .containsOnlyKeys(selected.stream().filter(range -> range.fromId() != 5).toList())
-          .allSatisfy(
-              (range, messages) ->
-                  assertThat(messages.get(0).frame())
-                      .isEqualTo(
-                          store
-                              .reader()
-                              .stored(range.subject(), range.fromId(), 1)
-                              .get(0)
-                              .frame()));
+          .allSatisfy((range, messages) ->
+              assertThat(messages.get(0).frame())
+                  .isEqualTo(
+                      store.reader().stored(range.subject(), range.fromId(), 1).get(0).frame()));
     }
   }
 

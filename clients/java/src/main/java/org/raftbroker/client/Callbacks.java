@@ -35,16 +35,12 @@ final class Callbacks {
     // The OpenTelemetry agent keeps its trace context in gRPC's. A fork has no deadline.
     Context caller = Context.current().fork();
     var unused =
-        own.whenComplete(
-            (value, failure) ->
-                add(
-                    caller.wrap(
-                        () -> {
-                          var unusedResult =
-                              failure == null
-                                  ? copy.complete(value)
-                                  : copy.completeExceptionally(failure);
-                        })));
+        own.whenComplete((value, failure) ->
+            add(
+                caller.wrap(() -> {
+                  var unusedResult =
+                      failure == null ? copy.complete(value) : copy.completeExceptionally(failure);
+                })));
     // Unlike a dependent stage, allOf does not count as reading the result; see UnreadFailures.
     var unusedToo =
         CompletableFuture.allOf(copy).whenComplete((value, failure) -> own.cancel(false));

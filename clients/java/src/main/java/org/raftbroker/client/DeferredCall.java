@@ -43,14 +43,13 @@ final class DeferredCall<Q, A> extends ClientCall<Q, A> {
 
   /** Starts the real call. Must be called once. Holds no lock while listeners may run. */
   void release() {
-    context.run(
-        () -> {
-          ClientCall<Q, A> real = channel.get().newCall(method, options);
+    context.run(() -> {
+      ClientCall<Q, A> real = channel.get().newCall(method, options);
 
-          for (var next = take(real); next != null; next = take(real)) {
-            next.accept(real);
-          }
-        });
+      for (var next = take(real); next != null; next = take(real)) {
+        next.accept(real);
+      }
+    });
   }
 
   private synchronized @Nullable Consumer<ClientCall<Q, A>> take(ClientCall<Q, A> real) {
@@ -72,11 +71,10 @@ final class DeferredCall<Q, A> extends ClientCall<Q, A> {
 
   @Override
   public void start(Listener<A> listener, Metadata headers) {
-    run(
-        real -> {
-          real.start(listener, headers);
-          started = real;
-        });
+    run(real -> {
+      real.start(listener, headers);
+      started = real;
+    });
   }
 
   @Override

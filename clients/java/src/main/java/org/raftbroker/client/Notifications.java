@@ -39,14 +39,13 @@ final class Notifications {
 
   /** Queues a call to the receiver. Exceptions from the call are logged. */
   void post(Runnable call) {
-    thread.execute(
-        () -> {
-          try {
-            call.run();
-          } catch (RuntimeException e) {
-            log().log(Level.ERROR, "the " + receiver + " failed", e);
-          }
-        });
+    thread.execute(() -> {
+      try {
+        call.run();
+      } catch (RuntimeException e) {
+        log().log(Level.ERROR, "the " + receiver + " failed", e);
+      }
+    });
   }
 
   /** Waits until the calls posted so far have completed, but no longer than {@code bound}. */

@@ -99,11 +99,10 @@ final class PublishStream implements Sender.Link {
 
   /** Keeps a message that the caller has cancelled from being sent. Thread-safe. */
   void withdraw(Pending message) {
-    run(
-        () -> {
-          pickUp();
-          sender.fail(message, closed());
-        });
+    run(() -> {
+      pickUp();
+      sender.fail(message, closed());
+    });
   }
 
   /** Implements {@link Publisher#stopOnTimeout}. Thread-safe. */
@@ -271,31 +270,27 @@ final class PublishStream implements Sender.Link {
     @Override
     public void onMessage(PublishStreamResponse response) {
       grpc.request(1);
-      runIfCurrent(
-          () -> {
-            nodes.report(ClientEvent.frame(METHOD, node, response.getResultsCount()));
-            sender.onResponse(now(), response);
-          });
+      runIfCurrent(() -> {
+        nodes.report(ClientEvent.frame(METHOD, node, response.getResultsCount()));
+        sender.onResponse(now(), response);
+      });
     }
 
     @Override
     public void onClose(Status status, Metadata trailers) {
       Status why =
           status.isOk() ? Status.UNAVAILABLE.withDescription("the node ended the stream") : status;
-      runIfCurrent(
-          () ->
-              sender.onBroken(
-                  now(),
-                  failureOf(BrokerClientException.of(why.asRuntimeException(trailers), node))));
+      runIfCurrent(() ->
+          sender.onBroken(
+              now(), failureOf(BrokerClientException.of(why.asRuntimeException(trailers), node))));
     }
 
     private void runIfCurrent(Runnable event) {
-      run(
-          () -> {
-            if (call == this) {
-              event.run();
-            }
-          });
+      run(() -> {
+        if (call == this) {
+          event.run();
+        }
+      });
     }
   }
 }

@@ -21,11 +21,10 @@ final class Texts {
   }
 
   private static void check(Map<String, String> headers) {
-    headers.forEach(
-        (name, value) -> {
-          check("a header name", name);
-          check("a header value", value);
-        });
+    headers.forEach((name, value) -> {
+      check("a header name", name);
+      check("a header value", value);
+    });
   }
 
   private static void check(String what, String text) {

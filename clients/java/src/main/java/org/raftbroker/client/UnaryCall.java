@@ -41,11 +41,10 @@ record UnaryCall<Q, A>(
     CompletableFuture<R> result =
         response
             .thenApply(convert)
-            .exceptionallyCompose(
-                wrapped ->
-                    wrapped.getCause() instanceof BrokerClientException failure
-                        ? CompletableFuture.completedFuture(recover.apply(failure))
-                        : CompletableFuture.failedFuture(wrapped));
+            .exceptionallyCompose(wrapped ->
+                wrapped.getCause() instanceof BrokerClientException failure
+                    ? CompletableFuture.completedFuture(recover.apply(failure))
+                    : CompletableFuture.failedFuture(wrapped));
     var unused = result.whenComplete((value, failure) -> response.cancel(false));
     return result;
   }
@@ -69,12 +68,11 @@ record UnaryCall<Q, A>(
       ClientCall<Q, A> call = nodes.channel(to).newCall(method, options);
       ClientCalls.asyncUnaryCall(call, request, new Response(to));
       var unused =
-          response.whenComplete(
-              (value, failure) -> {
-                if (failure != null) {
-                  call.cancel("the caller is no longer waiting", null);
-                }
-              });
+          response.whenComplete((value, failure) -> {
+            if (failure != null) {
+              call.cancel("the caller is no longer waiting", null);
+            }
+          });
     } catch (RuntimeException e) {
       response.completeExceptionally(e); // for example, because the client is closed
     }

@@ -63,13 +63,11 @@ class CallbacksTest {
     var blocked =
         IntStream.range(0, 20)
             .mapToObj(i -> callbacks.handOver(response.copy()))
-            .map(
-                copy ->
-                    copy.thenRun(
-                        () -> {
-                          running.release();
-                          end.join();
-                        }))
+            .map(copy ->
+                copy.thenRun(() -> {
+                  running.release();
+                  end.join();
+                }))
             .toList();
 
     response.complete(1L);
@@ -85,12 +83,11 @@ class CallbacksTest {
     try (FailingNode node = FailingNode.serving();
         BrokerClient client =
             BrokerClient.builder(node.address())
-                .observe(
-                    event -> {
-                      if (event.method().equals("PublishStream")) {
-                        fetched.complete(built.join().fetch("orders", 1).join().getId());
-                      }
-                    })
+                .observe(event -> {
+                  if (event.method().equals("PublishStream")) {
+                    fetched.complete(built.join().fetch("orders", 1).join().getId());
+                  }
+                })
                 .build()) {
       built.complete(client);
 

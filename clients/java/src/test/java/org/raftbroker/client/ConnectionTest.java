@@ -32,12 +32,11 @@ final class ConnectionTest {
         ServerSocket proxy = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
         BrokerClient client = BrokerClient.connect("127.0.0.1:" + proxy.getLocalPort())) {
       var unused =
-          threads.submit(
-              () -> {
-                for (long millis = firstMillis; ; millis = laterMillis) {
-                  forward(proxy.accept(), node, millis);
-                }
-              });
+          threads.submit(() -> {
+            for (long millis = firstMillis; ; millis = laterMillis) {
+              forward(proxy.accept(), node, millis);
+            }
+          });
 
       assertThat(
               client
@@ -77,10 +76,9 @@ final class ConnectionTest {
     sockets.addAll(List.of(client, server));
     var unused = threads.submit(() -> client.getInputStream().transferTo(server.getOutputStream()));
     var unusedToo =
-        threads.submit(
-            () -> {
-              Thread.sleep(delayMillis); // simulates a slow handshake; waits for no event
-              return server.getInputStream().transferTo(client.getOutputStream());
-            });
+        threads.submit(() -> {
+          Thread.sleep(delayMillis); // simulates a slow handshake; waits for no event
+          return server.getInputStream().transferTo(client.getOutputStream());
+        });
   }
 }

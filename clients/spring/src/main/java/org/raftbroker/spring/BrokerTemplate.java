@@ -149,17 +149,16 @@ public final class BrokerTemplate {
     // before this callback has run.
     var unused =
         CompletableFuture.allOf(id)
-            .whenComplete(
-                (none, wrapped) -> {
-                  if (wrapped != null && !id.isCancelled()) {
-                    Throwable failure = Objects.requireNonNullElse(wrapped.getCause(), wrapped);
-                    if (!(message.hasAppend() && isConflict(failure))) {
-                      log.error("cannot publish to " + subject + ": " + failure.getMessage());
-                    }
-                    observation.error(failure);
-                  }
-                  observation.stop();
-                });
+            .whenComplete((none, wrapped) -> {
+              if (wrapped != null && !id.isCancelled()) {
+                Throwable failure = Objects.requireNonNullElse(wrapped.getCause(), wrapped);
+                if (!(message.hasAppend() && isConflict(failure))) {
+                  log.error("cannot publish to " + subject + ": " + failure.getMessage());
+                }
+                observation.error(failure);
+              }
+              observation.stop();
+            });
     return id;
   }
 

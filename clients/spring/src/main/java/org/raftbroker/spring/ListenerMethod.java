@@ -68,12 +68,11 @@ final class ListenerMethod {
         Observation.createNotStarted("raftbroker.listener", () -> context, observations)
             .lowCardinalityKeyValue("group", group)
             .highCardinalityKeyValue("messaging.destination.name", message.getSubject());
-    observation.observeChecked(
-        () -> {
-          observation.lowCardinalityKeyValue("outcome", "threw");
-          invoke(message, delivery);
-          observation.lowCardinalityKeyValue("outcome", "returned");
-        });
+    observation.observeChecked(() -> {
+      observation.lowCardinalityKeyValue("outcome", "threw");
+      invoke(message, delivery);
+      observation.lowCardinalityKeyValue("outcome", "returned");
+    });
   }
 
   private void invoke(MessageResponse message, @Nullable Delivery delivery) throws Exception {

@@ -59,11 +59,9 @@ public final class TestLauncher {
     }
     return tests.stream()
         .map(selector -> selector.split("#", 2))
-        .filter(
-            parts ->
-                (method.getClassName() + "$").startsWith(parts[0] + "$")) // includes nested classes
-        .anyMatch(
-            parts ->
-                parts.length == 1 || method.getMethodName().matches(parts[1].replace("*", ".*")));
+        .filter(parts ->
+            (method.getClassName() + "$").startsWith(parts[0] + "$")) // includes nested classes
+        .anyMatch(parts ->
+            parts.length == 1 || method.getMethodName().matches(parts[1].replace("*", ".*")));
   }
 }

@@ -15,11 +15,10 @@ public final class Launcher {
   /** Exits with code 0 on success, 1 on failure, and 2 if an argument is invalid. */
   public static void main(String[] arguments) {
     CommandLine command = new CommandLine(new Launcher());
-    command.setExecutionExceptionHandler(
-        (failure, line, parsed) -> {
-          line.getErr().println(failure.getMessage());
-          return 1;
-        });
+    command.setExecutionExceptionHandler((failure, line, parsed) -> {
+      line.getErr().println(failure.getMessage());
+      return 1;
+    });
     System.exit(command.execute(arguments));
   }
 

@@ -55,17 +55,16 @@ record PostgresBinaries(Path directory, int majorVersion) {
   static PostgresBinaries find(Path unpackTo, OrdinaryUser user) throws IOException {
     Optional<PostgresBinaries> bundled = bundled(unpackTo, user);
     Optional<PostgresBinaries> found = bundled.isPresent() ? bundled : system(user);
-    return found.orElseThrow(
-        () ->
-            new IOException(
-                "no PostgreSQL server for "
-                    + System.getProperty("os.name")
-                    + " on "
-                    + System.getProperty("os.arch")
-                    + ": neither "
-                    + bundleName()
-                    + " on the class path (io.zonky.test.postgres) nor one of the system runs"
-                    + " here; install one, such as \"apt-get install postgresql\""));
+    return found.orElseThrow(() ->
+        new IOException(
+            "no PostgreSQL server for "
+                + System.getProperty("os.name")
+                + " on "
+                + System.getProperty("os.arch")
+                + ": neither "
+                + bundleName()
+                + " on the class path (io.zonky.test.postgres) nor one of the system runs"
+                + " here; install one, such as \"apt-get install postgresql\""));
   }
 
   static Optional<PostgresBinaries> bundled(Path unpackTo, OrdinaryUser user) throws IOException {

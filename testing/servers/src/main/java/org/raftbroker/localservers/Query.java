@@ -70,11 +70,10 @@ public final class Query {
             DriverManager.getConnection(url, account.user(), account.password());
         Statement statement = connection.createStatement()) {
       ResultSet row =
-          await(
-              () -> {
-                ResultSet rows = statement.executeQuery(query);
-                return rows.next() ? rows : null;
-              });
+          await(() -> {
+            ResultSet rows = statement.executeQuery(query);
+            return rows.next() ? rows : null;
+          });
       for (int i = 1; i <= row.getMetaData().getColumnCount(); i++) {
         print(row.getMetaData().getColumnLabel(i), row.getString(i));
       }

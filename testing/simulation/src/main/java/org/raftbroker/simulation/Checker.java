@@ -176,19 +176,16 @@ final class Checker {
     changes
         .groups()
         .deadLetters()
-        .forEach(
-            (key, letter) -> {
-              if (!range.contains(key.subject())) {
-                return;
-              }
-              Job job =
-                  new Job(
-                      requireNonNull(groupNames.get(key.groupId())),
-                      key.subject().name(),
-                      key.id());
-              letter.ifPresentOrElse(
-                  stored -> deadLettered(job, stored), () -> lettersOf(job).remove(job.id));
-            });
+        .forEach((key, letter) -> {
+          if (!range.contains(key.subject())) {
+            return;
+          }
+          Job job =
+              new Job(
+                  requireNonNull(groupNames.get(key.groupId())), key.subject().name(), key.id());
+          letter.ifPresentOrElse(
+              stored -> deadLettered(job, stored), () -> lettersOf(job).remove(job.id));
+        });
     for (GroupChanges.Resent each : changes.groups().resent()) {
       if (each.message() != null) {
         resent(
@@ -213,17 +210,16 @@ final class Checker {
         .open(0)
         .filter(
             open -> (open.token() & PULLED_BITS) == PULLED_BITS && pulledTokens.add(open.token()))
-        .forEach(
-            open -> {
-              History history =
-                  history(
-                      new Job(
-                          requireNonNull(groupsByEpoch.get(key.epoch())),
-                          key.subject().name(),
-                          open.id()));
-              history.evidence++;
-              history.wasPulled = true;
-            });
+        .forEach(open -> {
+          History history =
+              history(
+                  new Job(
+                      requireNonNull(groupsByEpoch.get(key.epoch())),
+                      key.subject().name(),
+                      open.id()));
+          history.evidence++;
+          history.wasPulled = true;
+        });
   }
 
   private void resent(Job job, StoredMessage message) {
@@ -242,13 +238,12 @@ final class Checker {
     long before = Objects.requireNonNullElse(firstIds.put(subject.name(), firstId), 0L);
     for (StoredMessage removed :
         of(subject.name()).subMap(Math.min(before, firstId), firstId).values()) {
-      groups.forEach(
-          (group, settings) ->
-              Violation.unless(
-                  !SubjectPattern.of(settings.getSubjects(0)).matches(subject)
-                      || isFinished(group, removed),
-                  "an unsettled message is removed",
-                  new Job(group, subject.name(), removed.id())));
+      groups.forEach((group, settings) ->
+          Violation.unless(
+              !SubjectPattern.of(settings.getSubjects(0)).matches(subject)
+                  || isFinished(group, removed),
+              "an unsettled message is removed",
+              new Job(group, subject.name(), removed.id())));
     }
   }
 
@@ -535,20 +530,15 @@ final class Checker {
         message.id() > previousId, "a subscription goes back", message.subject(), message.id());
     all.subMap(previousId + 1, message.id())
         .values()
-        .forEach(
-            missed ->
-                Violation.unless(
-                    isUnreadable(missed),
-                    "a subscription has a gap",
-                    missed.subject(),
-                    missed.id()));
+        .forEach(missed ->
+            Violation.unless(
+                isUnreadable(missed), "a subscription has a gap", missed.subject(), missed.id()));
   }
 
   boolean haveSameTime(String subject, long id, long otherId) {
     return LongStream.of(id, otherId)
-            .map(
-                each ->
-                    MessageFrame.publishedAtMillis(requireNonNull(of(subject).get(each)).frame()))
+            .map(each ->
+                MessageFrame.publishedAtMillis(requireNonNull(of(subject).get(each)).frame()))
             .distinct()
             .count()
         == 1;
@@ -578,23 +568,19 @@ final class Checker {
   /** Returns the messages that a group has not finished. */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>();
-    groups.forEach(
-        (group, settings) ->
-            messages.values().stream()
-                .flatMap(byId -> byId.values().stream())
-                .filter(
-                    message ->
-                        SubjectPattern.of(settings.getSubjects(0)).matches(message.subject())
-                            && !isFinished(group, message))
-                .forEach(
-                    message ->
-                        unfinished.add(group + " " + message.subject() + "#" + message.id())));
-    resent.forEach(
-        (job, message) -> {
-          if (!isFinished(job.group, message)) {
-            unfinished.add("resent " + job);
-          }
-        });
+    groups.forEach((group, settings) ->
+        messages.values().stream()
+            .flatMap(byId -> byId.values().stream())
+            .filter(message ->
+                SubjectPattern.of(settings.getSubjects(0)).matches(message.subject())
+                    && !isFinished(group, message))
+            .forEach(
+                message -> unfinished.add(group + " " + message.subject() + "#" + message.id())));
+    resent.forEach((job, message) -> {
+      if (!isFinished(job.group, message)) {
+        unfinished.add("resent " + job);
+      }
+    });
     return unfinished;
   }
 

@@ -93,10 +93,8 @@ final class Clients {
           settings.getStopOnDeadLetter());
       groups.add(name);
       cluster.checker.created(name, settings);
-      await(
-          engine ->
-              engine.groups.create(
-                  name, settings, GroupStart.getDefaultInstance(), Share.UNLIMITED));
+      await(engine ->
+          engine.groups.create(name, settings, GroupStart.getDefaultInstance(), Share.UNLIMITED));
     }
     if (cleansUp) {
       var policy =
@@ -131,12 +129,11 @@ final class Clients {
           world.between(0, 10_000),
           () ->
               IntStream.range(0, 20)
-                  .forEach(
-                      part ->
-                          publish(
-                              IntStream.range(0, 40)
-                                  .mapToObj(i -> message("many." + part + "." + i))
-                                  .toList())));
+                  .forEach(part ->
+                      publish(
+                          IntStream.range(0, 40)
+                              .mapToObj(i -> message("many." + part + "." + i))
+                              .toList())));
     }
   }
 
@@ -186,12 +183,11 @@ final class Clients {
     var unused =
         cluster
             .call(operator, engine -> engine.shards.of(subject).publish(run))
-            .thenAccept(
-                outcome -> {
-                  if (world.chance(0.5)) {
-                    operator.main.execute(() -> purge(subject.name(), outcome.id(run.size() - 1)));
-                  }
-                });
+            .thenAccept(outcome -> {
+              if (world.chance(0.5)) {
+                operator.main.execute(() -> purge(subject.name(), outcome.id(run.size() - 1)));
+              }
+            });
   }
 
   void publishNow(int count) {
@@ -237,10 +233,8 @@ final class Clients {
       var unused =
           cluster
               .call(operator, engine -> publishAt(engine, message))
-              .thenAccept(
-                  outcome ->
-                      operator.main.execute(
-                          () -> cluster.checker.published(message, outcome.id(0))));
+              .thenAccept(outcome ->
+                  operator.main.execute(() -> cluster.checker.published(message, outcome.id(0))));
     }
   }
 
@@ -253,12 +247,9 @@ final class Clients {
             : engine.shards.of(message.subject());
     CompletableFuture<Outcome> reply = shard.publish(List.of(message));
     var unused =
-        reply.thenAccept(
-            outcome ->
-                operator.main.execute(
-                    () ->
-                        cluster.checker.responded(
-                            engine.process, call, message.subject(), outcome.id(0))));
+        reply.thenAccept(outcome ->
+            operator.main.execute(() ->
+                cluster.checker.responded(engine.process, call, message.subject(), outcome.id(0))));
     return reply;
   }
 
@@ -327,9 +318,8 @@ final class Clients {
     return engine
         .groups
         .get(name)
-        .thenCompose(
-            group ->
-                engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
+        .thenCompose(group ->
+            engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
   }
 
   /** Removes dead letters to unblock their subjects. */
@@ -341,25 +331,22 @@ final class Clients {
                 engine
                     .groups
                     .get(name)
-                    .thenCompose(
-                        group ->
-                            engine
-                                .groups
-                                .deadLetters(group, SubjectId.getDefaultInstance(), 100)
-                                .thenAccept(
-                                    letters ->
-                                        letters.forEach(
-                                            letter -> {
-                                              var unusedToo =
-                                                  engine.groups.apply(
-                                                      group,
-                                                      Step.of(
-                                                          hasFaults && world.chance(0.5)
-                                                              ? Step.Kind.RESEND
-                                                              : Step.Kind.DROP,
-                                                          new Subject(letter.getSubject()),
-                                                          letter.getId()));
-                                            }))));
+                    .thenCompose(group ->
+                        engine
+                            .groups
+                            .deadLetters(group, SubjectId.getDefaultInstance(), 100)
+                            .thenAccept(letters ->
+                                letters.forEach(letter -> {
+                                  var unusedToo =
+                                      engine.groups.apply(
+                                          group,
+                                          Step.of(
+                                              hasFaults && world.chance(0.5)
+                                                  ? Step.Kind.RESEND
+                                                  : Step.Kind.DROP,
+                                              new Subject(letter.getSubject()),
+                                              letter.getId()));
+                                }))));
   }
 
   /** Stops publishing. Handlers now fail only for poison messages. */
@@ -402,9 +389,8 @@ final class Clients {
     if (!publisher.isIdle()) {
       unfinished.add("the publisher waits");
     }
-    subscribers.forEach(
-        each ->
-            each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
+    subscribers.forEach(each ->
+        each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
     writers.stream()
         .filter(each -> each.reader.isCatchingUp())
         .forEach(each -> unfinished.add(each.reader.process.host + " reads"));
@@ -434,10 +420,9 @@ final class Clients {
     CompletableFuture<T> response = cluster.call(operator, request);
     world.runUntil(ofSeconds(10), response::isDone);
     return response
-        .exceptionally(
-            failure -> {
-              throw new Violation("a healthy cluster fails a request", failure);
-            })
+        .exceptionally(failure -> {
+          throw new Violation("a healthy cluster fails a request", failure);
+        })
         .join();
   }
 }

@@ -197,30 +197,27 @@ final class Engine
               .build();
       connection =
           cluster.network.new Connection(process, leader.process, () -> frames.accept(broken));
-      connection.onEndAtServer(
-          () -> {
-            if (atLeader != null) {
-              atLeader.close();
-            }
-          });
-      connection.toServer(
-          () ->
-              atLeader =
-                  leader.dispatchers.attach(
-                      attach,
-                      frame -> {
-                        cluster.checker.dispatched(leader.node, attach, frame);
-                        connection.toClient(() -> frames.accept(frame));
-                      }));
+      connection.onEndAtServer(() -> {
+        if (atLeader != null) {
+          atLeader.close();
+        }
+      });
+      connection.toServer(() ->
+          atLeader =
+              leader.dispatchers.attach(
+                  attach,
+                  frame -> {
+                    cluster.checker.dispatched(leader.node, attach, frame);
+                    connection.toClient(() -> frames.accept(frame));
+                  }));
     }
 
     @Override
     public void send(DispatchRequest request) {
-      connection.toServer(
-          () -> {
-            cluster.checker.arrived(node, shard, request);
-            requireNonNull(atLeader).send(request);
-          });
+      connection.toServer(() -> {
+        cluster.checker.arrived(node, shard, request);
+        requireNonNull(atLeader).send(request);
+      });
     }
 
     @Override
@@ -250,11 +247,10 @@ final class Engine
             new Class<?>[] {ShardQueries.class},
             (proxy, method, arguments) ->
                 call(memberId, other -> other.response(shard, method, arguments))
-                    .thenCompose(
-                        response -> {
-                          shards.extendTo(response.shards);
-                          return response.result;
-                        }));
+                    .thenCompose(response -> {
+                      shards.extendTo(response.shards);
+                      return response.result;
+                    }));
   }
 
   private record Response(CompletableFuture<?> result, int shards) {}

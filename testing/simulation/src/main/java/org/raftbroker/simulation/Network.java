@@ -92,21 +92,18 @@ final class Network {
     Connection connection =
         new Connection(
             from, to, () -> response.completeExceptionally(new IOException("connection reset")));
-    connection.toServer(
-        () -> {
-          var unused =
-              call.get()
-                  .whenComplete(
-                      (result, failure) ->
-                          connection.toClient(
-                              () -> {
-                                connections.remove(connection);
-                                var unusedToo =
-                                    failure == null
-                                        ? response.complete(result)
-                                        : response.completeExceptionally(failure);
-                              }));
-        });
+    connection.toServer(() -> {
+      var unused =
+          call.get()
+              .whenComplete((result, failure) ->
+                  connection.toClient(() -> {
+                    connections.remove(connection);
+                    var unusedToo =
+                        failure == null
+                            ? response.complete(result)
+                            : response.completeExceptionally(failure);
+                  }));
+    });
     return from.main.within(CALL_TIMEOUT, response);
   }
 

@@ -90,10 +90,8 @@ record Scenarios(Cluster cluster, Clients clients) {
         GroupDefinition.created(
             GroupSettings.newBuilder().addSubjects("pulled.*").setUnordered(true).build());
     cluster.checker.created(PULLED, settings);
-    clients.await(
-        engine ->
-            engine.groups.create(
-                PULLED, settings, GroupStart.getDefaultInstance(), Share.UNLIMITED));
+    clients.await(engine ->
+        engine.groups.create(PULLED, settings, GroupStart.getDefaultInstance(), Share.UNLIMITED));
     IntStream.range(0, 4)
         .forEach(i -> clients.publishMany("pulled." + i, PULL_SIZE / 4, Duration.ZERO));
     Group group = clients.await(engine -> engine.groups.get(PULLED));
@@ -113,12 +111,8 @@ record Scenarios(Cluster cluster, Clients clients) {
 
     List<Settlement> acks =
         first.stream()
-            .map(
-                lease ->
-                    Settlement.newBuilder()
-                        .setLease(lease)
-                        .setAction(Settlement.Action.ACK)
-                        .build())
+            .map(lease ->
+                Settlement.newBuilder().setLease(lease).setAction(Settlement.Action.ACK).build())
             .toList();
     acks.forEach(ack -> cluster.checker.settling(PULLED, ack));
     List<SettleStatus> results = clients.await(engine -> engine.groups.settle(group, acks));
@@ -133,9 +127,8 @@ record Scenarios(Cluster cluster, Clients clients) {
   private List<Lease> pullAll(int attempt) {
     List<Lease> leases =
         clients
-            .await(
-                engine ->
-                    new SimulatedReceiver(cluster, PULLED).pull(engine, 2 * PULL_SIZE, 3_000, true))
+            .await(engine ->
+                new SimulatedReceiver(cluster, PULLED).pull(engine, 2 * PULL_SIZE, 3_000, true))
             .stream()
             .map(batch -> batch.getMessages(0).getLease())
             .toList();
@@ -195,15 +188,13 @@ record Scenarios(Cluster cluster, Clients clients) {
   private void plannedElectionEndsNoLease() {
     long dueNanos = cluster.world.nanos() + ofSeconds(4).toNanos();
     List<String> subjects = IntStream.range(0, 12).mapToObj(i -> "busy." + i).toList();
-    subjects.forEach(
-        subject ->
-            clients.publishOne(subject, "job", Duration.ofNanos(dueNanos - cluster.world.nanos())));
+    subjects.forEach(subject ->
+        clients.publishOne(subject, "job", Duration.ofNanos(dueNanos - cluster.world.nanos())));
     cluster.world.run(cluster.world.between(20, 120).plusNanos(dueNanos - cluster.world.nanos()));
     cluster.logs.forEach(SimulatedRaft::transferLeadership);
     finishWithin(ofSeconds(3), "work is not finished after a planned election");
-    subjects.forEach(
-        subject ->
-            Violation.unless(starts(subject) == 1, "a planned election ends a lease", subject));
+    subjects.forEach(subject ->
+        Violation.unless(starts(subject) == 1, "a planned election ends a lease", subject));
   }
 
   private int starts(String subject) {

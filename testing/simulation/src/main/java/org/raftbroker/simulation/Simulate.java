@@ -14,7 +14,8 @@ public final class Simulate {
              ./dev simulate FIRST LAST  runs these seeds on all CPUs, and lists those that fail
 
       With --control as the first argument, simulates the control plane instead of the data plane.
-      A seed is an integer. The exit code is 1 if an invariant was violated.""";
+      A seed is an integer. The exit code is 1 if an invariant was violated.\
+      """;
 
   private Simulate() {}
 

@@ -130,20 +130,19 @@ final class SimulatedArchive implements Archive {
   @Override
   public CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
-    return now(
-        () -> {
-          for (StoredMessage message : messages) {
-            if (message.id() > removedIds.getOrDefault(message.subject().name(), 0L)
-                && !message.isExpiredAt(nowMillis)) {
-              Row row =
-                  of(message.subject())
-                      .computeIfAbsent(message.id(), id -> new Row(message, world.nanos()));
-              row.lostUntilNanos = 0;
-              row.isDamaged = false;
-            }
-          }
-          return new Receipt(world.nanos(), outages);
-        });
+    return now(() -> {
+      for (StoredMessage message : messages) {
+        if (message.id() > removedIds.getOrDefault(message.subject().name(), 0L)
+            && !message.isExpiredAt(nowMillis)) {
+          Row row =
+              of(message.subject())
+                  .computeIfAbsent(message.id(), id -> new Row(message, world.nanos()));
+          row.lostUntilNanos = 0;
+          row.isDamaged = false;
+        }
+      }
+      return new Receipt(world.nanos(), outages);
+    });
   }
 
   @Override
@@ -174,10 +173,9 @@ final class SimulatedArchive implements Archive {
   public CompletableFuture<Void> setCheckpoint(
       int shard, Incarnation incarnation, OptionalLong logIndex) {
     return now(() -> logIndex)
-        .thenAccept(
-            index ->
-                index.ifPresentOrElse(
-                    known -> checkpoints.put(shard, known), () -> checkpoints.remove(shard)));
+        .thenAccept(index ->
+            index.ifPresentOrElse(
+                known -> checkpoints.put(shard, known), () -> checkpoints.remove(shard)));
   }
 
   @Override
@@ -216,11 +214,10 @@ final class SimulatedArchive implements Archive {
 
   @Override
   public CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
-    return this.<@Nullable StoredMessage>later(
-        () ->
-            requireIntact(subject, id, range(subject, id, id, 1)).messages().stream()
-                .findAny()
-                .orElse(null));
+    return this.<@Nullable StoredMessage>later(() ->
+        requireIntact(subject, id, range(subject, id, id, 1)).messages().stream()
+            .findAny()
+            .orElse(null));
   }
 
   @Override
@@ -238,23 +235,21 @@ final class SimulatedArchive implements Archive {
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis) {
-    return later(
-        () ->
-            visible(subject, fromId, toId)
-                .filter(message -> MessageFrame.publishedAtMillis(message.frame()) < timeMillis)
-                .mapToLong(message -> message.id() + 1)
-                .reduce(fromId, Math::max));
+    return later(() ->
+        visible(subject, fromId, toId)
+            .filter(message -> MessageFrame.publishedAtMillis(message.frame()) < timeMillis)
+            .mapToLong(message -> message.id() + 1)
+            .reduce(fromId, Math::max));
   }
 
   @Override
   public CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {
-    return now(
-        () -> {
-          removedIds.merge(subject.name(), toId, Math::max);
-          of(subject).headMap(toId, true).clear();
-          return toId;
-        });
+    return now(() -> {
+      removedIds.merge(subject.name(), toId, Math::max);
+      of(subject).headMap(toId, true).clear();
+      return toId;
+    });
   }
 
   @Override

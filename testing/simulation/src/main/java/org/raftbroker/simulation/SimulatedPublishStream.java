@@ -66,19 +66,17 @@ final class SimulatedPublishStream
         cluster.network
         .new Connection(client.process, engine.process, () -> client.onBroken(this, null));
     connection.onEndAtServer(handler::onCancel);
-    connection.toServer(
-        () -> {
-          connection.toClient(() -> client.onAccepted(this));
-          handler.start();
-        });
+    connection.toServer(() -> {
+      connection.toClient(() -> client.onAccepted(this));
+      handler.start();
+    });
   }
 
   void write(PublishStreamRequest frame) {
-    connection.toServer(
-        () -> {
-          unread.add(frame);
-          deliver();
-        });
+    connection.toServer(() -> {
+      unread.add(frame);
+      deliver();
+    });
   }
 
   /** Cancels the call. The frames that were written before still arrive. */

@@ -170,11 +170,10 @@ final class SimulatedRaft {
       } else if (!leads && silentNanos > ELECTION_NANOS && world.chance(0.5)) {
         forgetLeader();
         replicas.stream()
-            .filter(
-                voter ->
-                    reaches(voter)
-                        && !voter.leads
-                        && world.nanos() - voter.contactNanos > ELECTION_NANOS)
+            .filter(voter ->
+                reaches(voter)
+                    && !voter.leads
+                    && world.nanos() - voter.contactNanos > ELECTION_NANOS)
             .findFirst()
             .ifPresent(this::win);
       }
@@ -207,15 +206,14 @@ final class SimulatedRaft {
       contactNanos = world.nanos();
       checker.elected(shard, node.id);
       long wonTerm = term;
-      thread.execute(
-          () -> {
-            if (term == wonTerm) {
-              applyUpTo(committed.size());
-              leads = true;
-              leaderId = node.id;
-              sendHeartbeats();
-            }
-          });
+      thread.execute(() -> {
+        if (term == wonTerm) {
+          applyUpTo(committed.size());
+          leads = true;
+          leaderId = node.id;
+          sendHeartbeats();
+        }
+      });
     }
 
     private void follow(long newTerm) {

@@ -139,12 +139,11 @@ final class SimulatedReceiver {
                               .groups
                               .get(group)
                               .thenCompose(found -> engine.groups.settle(found, List.of(ack))))
-                  .thenAccept(
-                      statuses -> {
-                        if (statuses.get(0) == SettleStatus.SETTLED) {
-                          cluster.checker.confirmed(group, ack);
-                        }
-                      });
+                  .thenAccept(statuses -> {
+                    if (statuses.get(0) == SettleStatus.SETTLED) {
+                      cluster.checker.confirmed(group, ack);
+                    }
+                  });
         });
   }
 }

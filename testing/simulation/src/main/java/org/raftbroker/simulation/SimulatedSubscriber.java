@@ -66,10 +66,9 @@ final class SimulatedSubscriber {
   /** Returns the subjects on which this subscriber is missing messages. */
   List<String> behind() {
     return cluster.checker.subjects().stream()
-        .filter(
-            subject ->
-                wanted.matches(new Subject(subject))
-                    && cluster.checker.hasMessageAfter(subject, lastIds.getOrDefault(subject, 0L)))
+        .filter(subject ->
+            wanted.matches(new Subject(subject))
+                && cluster.checker.hasMessageAfter(subject, lastIds.getOrDefault(subject, 0L)))
         .toList();
   }
 
@@ -113,21 +112,18 @@ final class SimulatedSubscriber {
     }
 
     void open(Start from) {
-      connection.toServer(
-          () -> {
-            CompletableFuture<Runnable> cancel = subscribe(from);
-            connection.onEndAtServer(
-                () -> {
-                  var unused = cancel.thenAccept(Runnable::run);
-                });
-            var unused =
-                cancel.whenComplete(
-                    (begun, failure) -> {
-                      if (failure != null) {
-                        connection.close();
-                      }
-                    });
-          });
+      connection.toServer(() -> {
+        CompletableFuture<Runnable> cancel = subscribe(from);
+        connection.onEndAtServer(() -> {
+          var unused = cancel.thenAccept(Runnable::run);
+        });
+        var unused =
+            cancel.whenComplete((begun, failure) -> {
+              if (failure != null) {
+                connection.close();
+              }
+            });
+      });
     }
 
     /** Returns the action that cancels the subscription. */

@@ -136,10 +136,9 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     public void await(CompletableFuture<?> result, Duration timeout)
         throws InterruptedException, ExecutionException, TimeoutException {
       long endNanos = world.nanos() + timeout.toNanos();
-      world.runWhile(
-          () ->
-              process.isAlive()
-                  && (!process.isRunning() || (!result.isDone() && world.nanos() < endNanos)));
+      world.runWhile(() ->
+          process.isAlive()
+              && (!process.isRunning() || (!result.isDone() && world.nanos() < endNanos)));
       if (!process.isAlive()) {
         throw new InterruptedException();
       }

@@ -224,9 +224,8 @@ final class SimulatedWorker {
       submit(batch.settlement(Settlement.Action.START).build());
       return;
     }
-    batch.messages.forEach(
-        message ->
-            cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
+    batch.messages.forEach(message ->
+        cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
     cluster.checker.beginning(identity.getGroup(), batch.lease());
     handle(
         batch,
@@ -290,9 +289,8 @@ final class SimulatedWorker {
   }
 
   private void release(Batch batch) {
-    batch.messages.forEach(
-        message ->
-            cluster.checker.releasing(identity.getGroup(), identity.getName(), message.getLease()));
+    batch.messages.forEach(message ->
+        cluster.checker.releasing(identity.getGroup(), identity.getName(), message.getLease()));
   }
 
   /** Sends a settlement, and resends it on each new stream until a result arrives. */
@@ -323,47 +321,42 @@ final class SimulatedWorker {
       connection =
           cluster.network
           .new Connection(process, engine.process, () -> call = call == this ? null : call);
-      connection.onEndAtServer(
-          () -> {
-            ended = true;
-            if (relay != null) {
-              relay.close();
-            }
-          });
-      connection.toServer(
-          () -> {
-            var unused =
-                engine
-                    .groups
-                    .get(stated.getGroup())
-                    .whenComplete(
-                        (group, failure) ->
-                            engine.process.main.execute(
-                                () -> {
-                                  if (group == null) {
-                                    end(null);
-                                  } else if (!ended) {
-                                    relay =
-                                        new Relay(
-                                            engine.observedLeaders(),
-                                            engine.process.main,
-                                            stated,
-                                            group.id(),
-                                            false,
-                                            this);
-                                    relay.start();
-                                    pass();
-                                  }
-                                }));
-          });
+      connection.onEndAtServer(() -> {
+        ended = true;
+        if (relay != null) {
+          relay.close();
+        }
+      });
+      connection.toServer(() -> {
+        var unused =
+            engine
+                .groups
+                .get(stated.getGroup())
+                .whenComplete((group, failure) ->
+                    engine.process.main.execute(() -> {
+                      if (group == null) {
+                        end(null);
+                      } else if (!ended) {
+                        relay =
+                            new Relay(
+                                engine.observedLeaders(),
+                                engine.process.main,
+                                stated,
+                                group.id(),
+                                false,
+                                this);
+                        relay.start();
+                        pass();
+                      }
+                    }));
+      });
     }
 
     void send(Consumer<Relay> request) {
-      connection.toServer(
-          () -> {
-            requests.add(request);
-            pass();
-          });
+      connection.toServer(() -> {
+        requests.add(request);
+        pass();
+      });
     }
 
     private void pass() {

@@ -57,10 +57,8 @@ final class SimulatedWriter {
     var unused =
         cluster
             .call(reader.process, engine -> engine.shards.of(subject).reads().last(subject))
-            .thenAccept(
-                last ->
-                    reader.process.main.execute(
-                        () -> cluster.streams.fetchedLast(last, requiredId)));
+            .thenAccept(last ->
+                reader.process.main.execute(() -> cluster.streams.fetchedLast(last, requiredId)));
   }
 
   private void append() {

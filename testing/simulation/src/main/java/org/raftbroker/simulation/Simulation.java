@@ -109,10 +109,9 @@ final class Simulation {
   private boolean isSplit() {
     return cluster.nodes.stream()
         .map(Node::stores)
-        .allMatch(
-            stores ->
-                stores.size() == cluster.targetShards
-                    && stores.stream().noneMatch(store -> store.reader().split().isPruning()));
+        .allMatch(stores ->
+            stores.size() == cluster.targetShards
+                && stores.stream().noneMatch(store -> store.reader().split().isPruning()));
   }
 
   private static void checkIsPruned(RocksShardStore store) {
@@ -159,11 +158,10 @@ final class Simulation {
     }
     for (Node node : clients.cleansUp ? cluster.nodes : List.<Node>of()) {
       node.stores()
-          .forEach(
-              store -> {
-                var left = store.reader().subjects(Clients.CLEANED, "", 9);
-                Violation.unless(left.isEmpty(), "a finished subject keeps its rows", left);
-              });
+          .forEach(store -> {
+            var left = store.reader().subjects(Clients.CLEANED, "", 9);
+            Violation.unless(left.isEmpty(), "a finished subject keeps its rows", left);
+          });
     }
   }
 
@@ -185,15 +183,14 @@ final class Simulation {
     int growth = cluster.shards() / cluster.first.count();
     int perSplits = SPLIT_OBJECTS * Node.IDS.size() * (cluster.shards() - cluster.first.count());
     memory()
-        .forEach(
-            (what, count) ->
-                Violation.unless(
-                    count <= growth * idle.getOrDefault(what, 0) + perSplits,
-                    "memory is not freed",
-                    what,
-                    count,
-                    "before the work",
-                    idle.getOrDefault(what, 0)));
+        .forEach((what, count) ->
+            Violation.unless(
+                count <= growth * idle.getOrDefault(what, 0) + perSplits,
+                "memory is not freed",
+                what,
+                count,
+                "before the work",
+                idle.getOrDefault(what, 0)));
   }
 
   /**

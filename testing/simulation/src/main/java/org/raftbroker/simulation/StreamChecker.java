@@ -80,20 +80,18 @@ final class StreamChecker {
 
   /** Checks the last IDs that a stream has delivered when it says that it has caught up. */
   void caughtUp(Map<String, Long> requiredIds, Map<String, Long> lastIds) {
-    requiredIds.forEach(
-        (subject, id) ->
-            Violation.unless(
-                !checker.hasMessageBetween(subject, lastIds.getOrDefault(subject, 0L), id),
-                "a read is short",
-                subject,
-                id));
-    lastIds.forEach(
-        (subject, id) ->
-            Violation.unless(
-                !checker.hasMessageBetween(subject, id, endOfAppend(subject, id)),
-                "a read ends inside an append",
-                subject,
-                id));
+    requiredIds.forEach((subject, id) ->
+        Violation.unless(
+            !checker.hasMessageBetween(subject, lastIds.getOrDefault(subject, 0L), id),
+            "a read is short",
+            subject,
+            id));
+    lastIds.forEach((subject, id) ->
+        Violation.unless(
+            !checker.hasMessageBetween(subject, id, endOfAppend(subject, id)),
+            "a read ends inside an append",
+            subject,
+            id));
   }
 
   void fetchedLast(StoredMessage last, long requiredId) {

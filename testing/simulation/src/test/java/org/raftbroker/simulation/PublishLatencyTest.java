@@ -58,10 +58,8 @@ final class PublishLatencyTest {
     var unused =
         shard
             .publish(List.of(message))
-            .thenRun(
-                () ->
-                    (shard.status().leads() ? atLeader : atFollowers)
-                        .add(world.nanos() - startNanos));
+            .thenRun(() ->
+                (shard.status().leads() ? atLeader : atFollowers).add(world.nanos() - startNanos));
   }
 
   private static double medianMillis(List<Long> nanos) {

@@ -91,13 +91,11 @@ final class BacklogAges {
     CompletableFuture<Void> own = new CompletableFuture<>();
     CompletableFuture<Void> shared = wanted.putIfAbsent(group.epoch(), own);
     if (shared == null) {
-      threads.execute(
-          () -> {
-            wanted.remove(group.epoch());
-            var unused =
-                task.track(() -> measure(group))
-                    .whenComplete((done, failure) -> own.complete(null));
-          });
+      threads.execute(() -> {
+        wanted.remove(group.epoch());
+        var unused =
+            task.track(() -> measure(group)).whenComplete((done, failure) -> own.complete(null));
+      });
     }
     return (shared == null ? own : shared).copy();
   }
@@ -133,11 +131,10 @@ final class BacklogAges {
       var unused =
           CompletableFuture.completedFuture(next)
               .thenCompose(this::measure)
-              .whenComplete(
-                  (done, thrown) ->
-                      threads.schedule(
-                          Duration.ofNanos(PAUSE_FACTOR * (threads.nanoTime() - beginNanos)),
-                          () -> measureNext(groups, round, thrown == null ? failure : thrown)));
+              .whenComplete((done, thrown) ->
+                  threads.schedule(
+                      Duration.ofNanos(PAUSE_FACTOR * (threads.nanoTime() - beginNanos)),
+                      () -> measureNext(groups, round, thrown == null ? failure : thrown)));
     } else if (failure != null) {
       round.completeExceptionally(failure);
     } else {
@@ -174,14 +171,13 @@ final class BacklogAges {
         from = page.size() > PAGE ? page.get(PAGE) : null;
       }
     }
-    return oldest.thenAccept(
-        due ->
-            byEpoch.put(
-                group.epoch(),
-                OldestMessage.newBuilder()
-                    .setAgeMillis(nowMillis - due.millis)
-                    .setSubject(due.subject)
-                    .build()));
+    return oldest.thenAccept(due ->
+        byEpoch.put(
+            group.epoch(),
+            OldestMessage.newBuilder()
+                .setAgeMillis(nowMillis - due.millis)
+                .setSubject(due.subject)
+                .build()));
   }
 
   /** The time at which a subject's first unsettled message became due. */
@@ -204,23 +200,20 @@ final class BacklogAges {
     return (firstId.isDone()
             ? firstId.thenCompose(id -> read(subject, id))
             : firstId.thenComposeAsync(id -> read(subject, id), threads))
-        .thenApply(
-            messages -> {
-              long timerMillis = cursor.timers().nextDueMillis();
-              long dueMillis =
-                  messages.isEmpty() && cursor.timers().count() > 0
-                      ? timerMillis
-                      : pending.dueMillis();
-              for (StoredMessage first : messages) {
-                dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
-                // A delayed message blocks later messages only in an ordered group.
-                if (group.isOrdered()
-                    || cursor.unsettled(first.id(), shard.reader().head(subject)) == 1) {
-                  dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
-                }
-              }
-              return new Due(subject.name(), Math.min(dueMillis, timerMillis));
-            });
+        .thenApply(messages -> {
+          long timerMillis = cursor.timers().nextDueMillis();
+          long dueMillis =
+              messages.isEmpty() && cursor.timers().count() > 0 ? timerMillis : pending.dueMillis();
+          for (StoredMessage first : messages) {
+            dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
+            // A delayed message blocks later messages only in an ordered group.
+            if (group.isOrdered()
+                || cursor.unsettled(first.id(), shard.reader().head(subject)) == 1) {
+              dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
+            }
+          }
+          return new Due(subject.name(), Math.min(dueMillis, timerMillis));
+        });
   }
 
   private CompletableFuture<List<StoredMessage>> read(Subject subject, long fromId) {

@@ -80,14 +80,13 @@ final class Cursors {
 
   /** Reports whether a message is settled or removed, once all earlier updates are committed. */
   void checkSettled(Subject name, long id, Consumer<Boolean> then) {
-    proposer.afterCommit(
-        () -> {
-          if (closed) {
-            then.accept(false);
-          } else {
-            claim(name, queue -> then.accept(queue.isRemoved(id) || isSettled(queue, id)));
-          }
-        });
+    proposer.afterCommit(() -> {
+      if (closed) {
+        then.accept(false);
+      } else {
+        claim(name, queue -> then.accept(queue.isRemoved(id) || isSettled(queue, id)));
+      }
+    });
   }
 
   private boolean isSettled(SubjectQueue queue, long id) {

@@ -75,13 +75,12 @@ public final class Dispatcher {
 
   /** Closes all links, and then stops the thread. */
   void close() {
-    thread.execute(
-        () -> {
-          if (queues != null) {
-            queues.term.end("this node is stopping");
-          }
-          thread.close();
-        });
+    thread.execute(() -> {
+      if (queues != null) {
+        queues.term.end("this node is stopping");
+      }
+      thread.close();
+    });
   }
 
   /** Ends the term now if the shard was split, so that its workers find the new shard. */
@@ -117,11 +116,10 @@ public final class Dispatcher {
         request.getModulus(),
         served -> new GroupRequests(served, ages, reads).handle(request, response),
         response::completeExceptionally);
-    return response.exceptionally(
-        failure ->
-            GroupResponse.newBuilder()
-                .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
-                .build());
+    return response.exceptionally(failure ->
+        GroupResponse.newBuilder()
+            .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
+            .build());
   }
 
   /**
@@ -135,15 +133,12 @@ public final class Dispatcher {
               ? shard.reader().groups("", Integer.MAX_VALUE)
               : List.<Group>of())
           .stream()
-              .map(
-                  group ->
-                      inMemory
-                          .getOrDefault(group.name(), GroupState.getDefaultInstance())
-                          .toBuilder()
-                          .setGroup(group.toProto())
-                          .setOldest(ages.last(group))
-                          .setCounts(ages.counts(group))
-                          .build())
+              .map(group ->
+                  inMemory.getOrDefault(group.name(), GroupState.getDefaultInstance()).toBuilder()
+                      .setGroup(group.toProto())
+                      .setOldest(ages.last(group))
+                      .setCounts(ages.counts(group))
+                      .build())
               .toList();
     } catch (StoreException e) {
       return List.of(); // the replica just stopped, and has reported the reason
@@ -155,18 +150,16 @@ public final class Dispatcher {
    */
   private void whileLeading(
       int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> reject) {
-    thread.execute(
-        () -> {
-          GroupQueues served = current();
-          if (served == null) {
-            reject.accept(
-                GroupErrors.noLeader(shard.number(), "the contacted node is not the leader"));
-          } else if (modulus != 0 && modulus != served.term.range.modulus()) {
-            reject.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
-          } else {
-            served.term.run(() -> task.accept(served));
-          }
-        });
+    thread.execute(() -> {
+      GroupQueues served = current();
+      if (served == null) {
+        reject.accept(GroupErrors.noLeader(shard.number(), "the contacted node is not the leader"));
+      } else if (modulus != 0 && modulus != served.term.range.modulus()) {
+        reject.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
+      } else {
+        served.term.run(() -> task.accept(served));
+      }
+    });
   }
 
   /**

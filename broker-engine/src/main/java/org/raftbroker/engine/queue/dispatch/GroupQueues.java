@@ -212,11 +212,10 @@ final class GroupQueues {
       wakeups.addAndGet(wanted.size());
       term.execute(() -> wake(wanted));
     } else if (hasMissedWakeups.compareAndSet(false, true)) {
-      term.execute(
-          () -> {
-            hasMissedWakeups.set(false);
-            queues.values().forEach(GroupQueue::refresh);
-          });
+      term.execute(() -> {
+        hasMissedWakeups.set(false);
+        queues.values().forEach(GroupQueue::refresh);
+      });
     }
   }
 

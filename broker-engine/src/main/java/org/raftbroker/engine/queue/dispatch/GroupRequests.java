@@ -52,11 +52,10 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
             var unused =
                 find(request)
                     .thenAccept(found -> response.complete(found.build()))
-                    .exceptionally(
-                        failure -> {
-                          response.completeExceptionally(failure);
-                          return null;
-                        });
+                    .exceptionally(failure -> {
+                      response.completeExceptionally(failure);
+                      return null;
+                    });
           } catch (BrokerException rejection) {
             response.completeExceptionally(rejection);
           }
@@ -85,13 +84,12 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                   queues.term.run(respond);
                   return true;
                 })
-            .exceptionally(
-                failure -> {
-                  if (BrokerException.reasonOf(failure) == null) {
-                    log.atError().setCause(failure).log("group request failed unexpectedly");
-                  }
-                  return response.completeExceptionally(failure);
-                });
+            .exceptionally(failure -> {
+              if (BrokerException.reasonOf(failure) == null) {
+                log.atError().setCause(failure).log("group request failed unexpectedly");
+              }
+              return response.completeExceptionally(failure);
+            });
   }
 
   private String tenantOf(@Nullable Group group) {
@@ -165,9 +163,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                 request
                     .getDeadLetterBytes()
                     .getPrefixesList()
-                    .forEach(
-                        prefix ->
-                            found.putDeadLetterBytes(prefix, reader().deadLetterBytes(prefix)));
+                    .forEach(prefix ->
+                        found.putDeadLetterBytes(prefix, reader().deadLetterBytes(prefix)));
                 return found;
               },
               reads);
@@ -229,10 +226,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
           Optional.ofNullable(cursor.unsettled(failure.id()))
               .or(() -> Optional.ofNullable(reader().timer(group, failure.subject(), failure.id())))
               // The timer may have been resumed since the cursor was read.
-              .or(
-                  () ->
-                      reader()
-                          .consistently(failure.subject(), view -> unsettled(view, group, failure)))
+              .or(() ->
+                  reader().consistently(failure.subject(), view -> unsettled(view, group, failure)))
               .orElse(Cursor.Open.untried(failure.id()));
       retries.add(
           Retry.newBuilder()
@@ -325,14 +320,13 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
 
   private List<GroupState> states(List<Group> groups) {
     return groups.stream()
-        .map(
-            group ->
-                queues.state(group).toBuilder()
-                    .setGroup(group.toProto())
-                    .setOldest(ages.last(group))
-                    .setCounts(ages.counts(group))
-                    .setPruning(reader().split().isPruning())
-                    .build())
+        .map(group ->
+            queues.state(group).toBuilder()
+                .setGroup(group.toProto())
+                .setOldest(ages.last(group))
+                .setCounts(ages.counts(group))
+                .setPruning(reader().split().isPruning())
+                .build())
         .toList();
   }
 }

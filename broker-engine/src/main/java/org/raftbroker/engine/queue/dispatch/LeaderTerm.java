@@ -200,11 +200,8 @@ final class LeaderTerm {
   void propose(Command command, Consumer<Outcome> committed) {
     CompletableFuture<Outcome> proposal = shard.writer().propose(command);
     CompletableFuture<Runnable> reaction =
-        proposal.handle(
-            (outcome, failure) ->
-                failure == null
-                    ? () -> committed.accept(outcome)
-                    : () -> end("it could not commit"));
+        proposal.handle((outcome, failure) ->
+            failure == null ? () -> committed.accept(outcome) : () -> end("it could not commit"));
     proposals = proposals.thenCompose(earlier -> reaction).thenAccept(this::execute);
   }
 

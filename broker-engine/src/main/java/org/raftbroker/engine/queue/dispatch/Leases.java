@@ -268,18 +268,16 @@ final class Leases {
         stated.stream()
             .collect(
                 Collectors.groupingBy(Lease::getToken, LinkedHashMap::new, Collectors.toList()));
-    held.forEach(
-        (token, leases) -> {
-          HeldBatch batch =
-              batches.containsKey(token) ? batches.get(token) : claim(leases, mayClaim);
-          if (batch != null && (batch.worker == null || batch.worker == previous)) {
-            batch.isAlone &= batch.kind.isDurable(); // a new stream may receive other batches
-            assign(batch, worker);
-          } else {
-            worker.lost(token);
-            worker.ended(token);
-          }
-        });
+    held.forEach((token, leases) -> {
+      HeldBatch batch = batches.containsKey(token) ? batches.get(token) : claim(leases, mayClaim);
+      if (batch != null && (batch.worker == null || batch.worker == previous)) {
+        batch.isAlone &= batch.kind.isDurable(); // a new stream may receive other batches
+        assign(batch, worker);
+      } else {
+        worker.lost(token);
+        worker.ended(token);
+      }
+    });
     if (previous != null) {
       releaseAll(previous);
     }

@@ -65,9 +65,8 @@ final class Suspects {
             // Deliver the message only if it is still valid. Otherwise it is skipped the next time
             // its queue is served.
             read.filter(message -> !message.isExpiredAt(term.millis()))
-                .filter(
-                    message ->
-                        !next.queue.isDropped() && next.queue.cursor.unsettled(next.id) != null)
+                .filter(message ->
+                    !next.queue.isDropped() && next.queue.cursor.unsettled(next.id) != null)
                 .ifPresent(message -> leases.grant(next.queue, List.of(message), worker));
           }
           cursors.changed(next.queue);

@@ -196,11 +196,10 @@ public final class PatternDelivery {
             .map(request -> retry(() -> read(request)).thenApply(MatchResponse::getNext))
             .toList();
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
-        .thenApply(
-            done ->
-                PatternPosition.newBuilder()
-                    .addAllShards(parts.stream().map(CompletableFuture::join).toList())
-                    .build());
+        .thenApply(done ->
+            PatternPosition.newBuilder()
+                .addAllShards(parts.stream().map(CompletableFuture::join).toList())
+                .build());
   }
 
   private PatternPosition decode(ByteString bytes) {
@@ -254,19 +253,17 @@ public final class PatternDelivery {
     return (members.isEmpty()
             ? here.read(request)
             : elsewhere.read(members.get(Math.floorMod(turn, members.size())), request))
-        .thenCompose(
-            reply -> {
-              shards.extendTo(reply.getShards());
-              return reply.hasRefusal()
-                  ? failedFuture(BrokerException.of(reply.getRefusal()))
-                  : completedFuture(reply);
-            })
-        .whenComplete(
-            (response, failure) -> {
-              if (failure != null) {
-                turns.compareAndSet(shard, turn, turn + 1);
-              }
-            });
+        .thenCompose(reply -> {
+          shards.extendTo(reply.getShards());
+          return reply.hasRefusal()
+              ? failedFuture(BrokerException.of(reply.getRefusal()))
+              : completedFuture(reply);
+        })
+        .whenComplete((response, failure) -> {
+          if (failure != null) {
+            turns.compareAndSet(shard, turn, turn + 1);
+          }
+        });
   }
 
   /**
@@ -284,13 +281,12 @@ public final class PatternDelivery {
       Supplier<CompletableFuture<T>> attempt, long failedNanos) {
     return attempt
         .get()
-        .exceptionallyCompose(
-            failure -> {
-              long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
-              return scheduler.nanoTime() - sinceNanos > TIMEOUT_NANOS
-                  ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
-                  : scheduler.after(RETRY).thenCompose(over -> retry(attempt, sinceNanos));
-            });
+        .exceptionallyCompose(failure -> {
+          long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
+          return scheduler.nanoTime() - sinceNanos > TIMEOUT_NANOS
+              ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
+              : scheduler.after(RETRY).thenCompose(over -> retry(attempt, sinceNanos));
+        });
   }
 
   /** Returns how many shards each subscription polls. */

@@ -194,11 +194,9 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     }
     return from.getUntilMillis() != 0
         ? reach(shard, from.getUntilMillis())
-            .thenCompose(
-                reached ->
-                    scanTurns.compose(
-                        tenantOf(pattern),
-                        new ScanRead(shard, pattern, range, from, scans)::messages))
+            .thenCompose(reached ->
+                scanTurns.compose(
+                    tenantOf(pattern), new ScanRead(shard, pattern, range, from, scans)::messages))
         : follow(shard, pattern, range, fromProto(from), mode, isRead(mode) ? 0 : wanted);
   }
 
@@ -231,13 +229,12 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
       Scheduler.Timer timeout = reads.schedule(WAIT, waiter::close);
       return waiter
           .position()
-          .thenCompose(
-              quietUpTo -> {
-                timeout.cancel();
-                return inTurn(
-                    pattern,
-                    () -> follow(shard, pattern, range, page.next().atLeast(quietUpTo), mode, 0));
-              });
+          .thenCompose(quietUpTo -> {
+            timeout.cancel();
+            return inTurn(
+                pattern,
+                () -> follow(shard, pattern, range, page.next().atLeast(quietUpTo), mode, 0));
+          });
     } finally {
       if (!waits) {
         waiter.close();

@@ -150,9 +150,8 @@ public final class PatternSubscription {
       // Replace the polls that may be waiting for new messages.
       reading
           .entrySet()
-          .removeIf(
-              read ->
-                  !PatternReader.isRead(read.getValue().getMode()) && !hasCaughtUp(read.getKey()));
+          .removeIf(read ->
+              !PatternReader.isRead(read.getValue().getMode()) && !hasCaughtUp(read.getKey()));
       onReady();
     } else if (whom == For.READER) {
       fail(failure);
@@ -235,13 +234,10 @@ public final class PatternSubscription {
     var unused =
         patterns
             .retry(() -> patterns.limit(pattern, request, delivery))
-            .exceptionally(
-                failure -> {
-                  outbound
-                      .executor()
-                      .execute(() -> finishRead(request, range, () -> fail(failure)));
-                  return null;
-                });
+            .exceptionally(failure -> {
+              outbound.executor().execute(() -> finishRead(request, range, () -> fail(failure)));
+              return null;
+            });
   }
 
   /** Handles the result of a read, unless it was replaced or its shard was split meanwhile. */

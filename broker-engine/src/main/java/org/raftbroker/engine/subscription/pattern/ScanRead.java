@@ -101,11 +101,10 @@ final class ScanRead {
       scanned =
           scanned.thenCompose(done -> left > 0 ? scan(known.subject()) : completedFuture(null));
     }
-    return scanned.thenApply(
-        done -> {
-          boolean isOver = left > 0 && page.size() < PAGE;
-          return response.setNext(isOver ? PatternReader.toProto(end()) : position.build()).build();
-        });
+    return scanned.thenApply(done -> {
+      boolean isOver = left > 0 && page.size() < PAGE;
+      return response.setNext(isOver ? PatternReader.toProto(end()) : position.build()).build();
+    });
   }
 
   private CompletableFuture<Void> scan(Subject subject) {
@@ -130,11 +129,8 @@ final class ScanRead {
       return completedFuture(null);
     }
     return onExecutor(shard.local().readNow(subject, fromId, left))
-        .thenCompose(
-            run ->
-                add(subject, run)
-                    ? read(subject, run.knownHead() + 1, head)
-                    : completedFuture(null));
+        .thenCompose(run ->
+            add(subject, run) ? read(subject, run.knownHead() + 1, head) : completedFuture(null));
   }
 
   /** Adds messages to the response. Returns false at the first one after the scan's time range. */

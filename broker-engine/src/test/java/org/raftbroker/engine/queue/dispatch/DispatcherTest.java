@@ -913,11 +913,10 @@ final class DispatcherTest {
 
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              System.gc();
-              return call.get() == null && name.get() == null;
-            });
+        .until(() -> {
+          System.gc();
+          return call.get() == null && name.get() == null;
+        });
   }
 
   private TestWorker visit(Consumer<TestWorker> use) {
@@ -939,13 +938,11 @@ final class DispatcherTest {
     frozenNanos.set(System.nanoTime());
 
     IntStream.range(0, 6)
-        .forEach(
-            i ->
-                leader
-                    .shard
-                    .publish(
-                        List.of(NewMessages.of(new Subject("s" + i), large, 0, Map.of(), null)))
-                    .join());
+        .forEach(i ->
+            leader
+                .shard
+                .publish(List.of(NewMessages.of(new Subject("s" + i), large, 0, Map.of(), null)))
+                .join());
 
     await().atMost(TIMEOUT).until(() -> describe().getInFlight() >= 4);
     assertThat(describe().getInFlight()).isEqualTo(4);
@@ -954,13 +951,12 @@ final class DispatcherTest {
     // message.
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              workers.stream()
-                  .filter(worker -> !worker.runs.isEmpty())
-                  .forEach(worker -> worker.settle(worker.next(), DEAD_LETTER));
-              return describe().getGroup().getDeadLetters() == 6;
-            });
+        .until(() -> {
+          workers.stream()
+              .filter(worker -> !worker.runs.isEmpty())
+              .forEach(worker -> worker.settle(worker.next(), DEAD_LETTER));
+          return describe().getGroup().getDeadLetters() == 6;
+        });
   }
 
   /**
@@ -984,24 +980,16 @@ final class DispatcherTest {
 
     LongStream.rangeClosed(1, 4)
         .mapToObj(id -> CommandCodec.toProto(Step.of(Step.Kind.RESEND, large.subject(), id)))
-        .map(
-            step ->
-                dispatcher.ask(
-                    GroupRequest.newBuilder()
-                        .setGroup("g")
-                        .setGroupId(GROUP_ID)
-                        .setStep(step)
-                        .build()))
+        .map(step ->
+            dispatcher.ask(
+                GroupRequest.newBuilder().setGroup("g").setGroupId(GROUP_ID).setStep(step).build()))
         .toList()
         .forEach(CompletableFuture::join);
 
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(lettersByEntry)
-                    .filteredOn(count -> count > 0)
-                    .containsExactly(1, 1, 1, 1));
+        .untilAsserted(() ->
+            assertThat(lettersByEntry).filteredOn(count -> count > 0).containsExactly(1, 1, 1, 1));
   }
 
   @Test
@@ -1289,13 +1277,8 @@ final class DispatcherTest {
       link.send(DispatchRequest.newBuilder().setLeave(true).build());
       await()
           .atMost(TIMEOUT)
-          .until(
-              () ->
-                  leader
-                      .shard
-                      .reader()
-                      .workers(leader.shard.reader().groups("", 1).get(0))
-                      .isEmpty());
+          .until(() ->
+              leader.shard.reader().workers(leader.shard.reader().groups("", 1).get(0)).isEmpty());
     }
 
     /** Returns the leases that arrive until the leader has responded to two more pings. */
@@ -1315,10 +1298,8 @@ final class DispatcherTest {
       }
       frame
           .getBatchesList()
-          .forEach(
-              run ->
-                  runs.add(
-                      run.getMessagesList().stream().map(DispatchedMessage::getLease).toList()));
+          .forEach(run ->
+              runs.add(run.getMessagesList().stream().map(DispatchedMessage::getLease).toList()));
       if (frame.getIsolation() > 0) {
         isolation = frame.getIsolation();
       }

@@ -95,9 +95,8 @@ final class InterleavedReadsTest {
 
   @Test
   void censusDoesNotCountResumedTimerAsDelayed() {
-    interleave(
-        entry ->
-            List.of(advance(entry % 2 == 0 ? Step.defer(JOBS, 1, 1) : Step.resume(JOBS, 1, 1))));
+    interleave(entry ->
+        List.of(advance(entry % 2 == 0 ? Step.defer(JOBS, 1, 1) : Step.resume(JOBS, 1, 1))));
 
     assertThat(results(() -> census().getDelayed())).containsExactly(0L);
   }
@@ -112,11 +111,9 @@ final class InterleavedReadsTest {
             .setRetries(PageQuery.newBuilder().setLimit(1))
             .build();
 
-    interleave(
-        entry ->
-            List.of(
-                advance(
-                    entry % 2 == 0 ? Step.defer(JOBS, 1, laterMillis) : Step.resume(JOBS, 1, 2))));
+    interleave(entry ->
+        List.of(
+            advance(entry % 2 == 0 ? Step.defer(JOBS, 1, laterMillis) : Step.resume(JOBS, 1, 2))));
 
     assertThat(results(() -> dispatcher.ask(request).join().getRetries(0).getAttempt()))
         .containsExactly(2);
@@ -134,16 +131,14 @@ final class InterleavedReadsTest {
 
   @Test
   void subjectDescriptionHasStateAndSettingsOfSameEntry() {
-    interleave(
-        entry ->
-            List.of(
-                publish(),
-                Command.updateSubject(JOBS, new SettingsChange(null, null, entry, null, null))));
+    interleave(entry ->
+        List.of(
+            publish(),
+            Command.updateSubject(JOBS, new SettingsChange(null, null, entry, null, null))));
 
     assertThat(results(() -> Objects.requireNonNull(leader.shard.local().describe(JOBS).join())))
-        .allSatisfy(
-            known ->
-                assertThat(known.settings().maxMessages()).isEqualTo(known.state().lastId() - 1));
+        .allSatisfy(known ->
+            assertThat(known.settings().maxMessages()).isEqualTo(known.state().lastId() - 1));
   }
 
   /** Applies entries 1, 2, 3, … after about half of all store reads. */

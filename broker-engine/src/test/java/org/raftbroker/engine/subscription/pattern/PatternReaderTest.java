@@ -247,18 +247,17 @@ final class PatternReaderTest {
     await()
         .pollInterval(Duration.ofMillis(1))
         .atMost(Duration.ofSeconds(30))
-        .until(
-            () -> {
-              MatchResponse response = read("orders.>").join();
-              response.getMessagesList().stream()
-                  .limit(atOnce)
-                  .forEach(message -> names.add(name(message)));
-              position =
-                  response.getMessagesCount() > atOnce
-                      ? response.getMessages(atOnce - 1).getAfter()
-                      : response.getNext();
-              return names.size() >= messages;
-            });
+        .until(() -> {
+          MatchResponse response = read("orders.>").join();
+          response.getMessagesList().stream()
+              .limit(atOnce)
+              .forEach(message -> names.add(name(message)));
+          position =
+              response.getMessagesCount() > atOnce
+                  ? response.getMessages(atOnce - 1).getAfter()
+                  : response.getNext();
+          return names.size() >= messages;
+        });
     return names;
   }
 

@@ -55,12 +55,11 @@ final class ReplayTest {
 
   @Test
   void readsTheNextPageWhileItSendsAPage() throws InterruptedException {
-    replay(
-        () -> {
-          if (received.size() == 1) {
-            await().atMost(Duration.ofSeconds(10)).until(() -> !loop.isEmpty());
-          }
-        });
+    replay(() -> {
+      if (received.size() == 1) {
+        await().atMost(Duration.ofSeconds(10)).until(() -> !loop.isEmpty());
+      }
+    });
 
     assertThat(received).isEqualTo(SUBJECTS);
   }

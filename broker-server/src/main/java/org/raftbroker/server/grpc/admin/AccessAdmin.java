@@ -54,22 +54,19 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
     Set<String> behind = new ConcurrentSkipListSet<>(peers.peers());
     CompletableFuture<?>[] responses =
         List.copyOf(behind).stream()
-            .map(
-                peer ->
-                    peers
-                        .awaitMapOnceConnected(peer, version - 1)
-                        .thenAccept(
-                            known -> {
-                              if (known.getVersion() >= version) {
-                                behind.remove(peer);
-                              }
-                            }))
+            .map(peer ->
+                peers
+                    .awaitMapOnceConnected(peer, version - 1)
+                    .thenAccept(known -> {
+                      if (known.getVersion() >= version) {
+                        behind.remove(peer);
+                      }
+                    }))
             .toArray(CompletableFuture[]::new);
     return CompletableFuture.allOf(responses)
         .orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS)
-        .handle(
-            (all, silent) ->
-                ChangeAccessResponse.newBuilder().addAllUnconfirmedMembers(behind).build());
+        .handle((all, silent) ->
+            ChangeAccessResponse.newBuilder().addAllUnconfirmedMembers(behind).build());
   }
 
   private CompletableFuture<CheckAccessResponse> check(Caller caller, CheckAccessRequest request) {

@@ -99,11 +99,10 @@ public record ClusterAdmin(
                   DescribeNodeRequest.getDefaultInstance(),
                   options)
               .thenAccept(node -> disks.put(id, disk(node)))
-              .exceptionally(
-                  e -> {
-                    log.atDebug().setCause(e).addKeyValue("member", id).log("no response");
-                    return null;
-                  }));
+              .exceptionally(e -> {
+                log.atDebug().setCause(e).addKeyValue("member", id).log("no response");
+                return null;
+              }));
     }
     return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))
         .thenApply(done -> disks);

@@ -73,11 +73,10 @@ record GroupAdmin(GroupService groups) {
   private CompletableFuture<Group> visible(Caller caller, String name) {
     return groups
         .get(name)
-        .thenApply(
-            group ->
-                GroupAccess.isVisible(caller, group.subjects())
-                    ? group
-                    : GroupAccess.permitted(caller, Action.CONSUME, group));
+        .thenApply(group ->
+            GroupAccess.isVisible(caller, group.subjects())
+                ? group
+                : GroupAccess.permitted(caller, Action.CONSUME, group));
   }
 
   private CompletableFuture<Group> administered(Caller caller, String name) {
@@ -118,21 +117,19 @@ record GroupAdmin(GroupService groups) {
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups
         .list(caller.principal().name(), afterName, SubjectAdmin.MAX_PAGE_SIZE)
-        .thenCompose(
-            found -> {
-              found.stream()
-                  .filter(
-                      group -> GroupAccess.isVisible(caller, group.getSettings().getSubjectsList()))
-                  .limit((long) pageSize - page.getGroupsCount())
-                  .forEachOrdered(page::addGroups);
-              if (page.getGroupsCount() == pageSize) {
-                return completedFuture(
-                    page.setNextPageToken(page.getGroups(pageSize - 1).getName()).build());
-              }
-              return found.size() < SubjectAdmin.MAX_PAGE_SIZE
-                  ? completedFuture(page.build())
-                  : list(caller, found.get(found.size() - 1).getName(), pageSize, page);
-            });
+        .thenCompose(found -> {
+          found.stream()
+              .filter(group -> GroupAccess.isVisible(caller, group.getSettings().getSubjectsList()))
+              .limit((long) pageSize - page.getGroupsCount())
+              .forEachOrdered(page::addGroups);
+          if (page.getGroupsCount() == pageSize) {
+            return completedFuture(
+                page.setNextPageToken(page.getGroups(pageSize - 1).getName()).build());
+          }
+          return found.size() < SubjectAdmin.MAX_PAGE_SIZE
+              ? completedFuture(page.build())
+              : list(caller, found.get(found.size() - 1).getName(), pageSize, page);
+        });
   }
 
   private CompletableFuture<GroupDescription> describe(
@@ -156,13 +153,12 @@ record GroupAdmin(GroupService groups) {
     }
     SubjectId to = request.getMessage();
     return administered(caller, request.getName())
-        .thenCompose(
-            group ->
-                request.hasMessage()
-                    ? groups
-                        .apply(group, step(Step.Kind.SEEK, group, to.getSubject(), to.getId()))
-                        .thenAccept(done -> {})
-                    : groups.seek(group, request.getStart()))
+        .thenCompose(group ->
+            request.hasMessage()
+                ? groups
+                    .apply(group, step(Step.Kind.SEEK, group, to.getSubject(), to.getId()))
+                    .thenAccept(done -> {})
+                : groups.seek(group, request.getStart()))
         .thenCompose(done -> groups.describe(request.getName(), true));
   }
 
@@ -190,16 +186,15 @@ record GroupAdmin(GroupService groups) {
     SubjectId after = letterIn(request.getPageToken());
     return inspected(caller, request.getGroup())
         .thenCompose(group -> groups.retries(group, after, pageSize))
-        .thenApply(
-            retries -> {
-              ListRetriesResponse.Builder page =
-                  ListRetriesResponse.newBuilder().addAllRetries(retries);
-              if (retries.size() == pageSize) {
-                Retry last = retries.get(pageSize - 1);
-                page.setNextPageToken(token(last.getSubject(), last.getId()));
-              }
-              return page.build();
-            });
+        .thenApply(retries -> {
+          ListRetriesResponse.Builder page =
+              ListRetriesResponse.newBuilder().addAllRetries(retries);
+          if (retries.size() == pageSize) {
+            Retry last = retries.get(pageSize - 1);
+            page.setNextPageToken(token(last.getSubject(), last.getId()));
+          }
+          return page.build();
+        });
   }
 
   /**
@@ -209,14 +204,13 @@ record GroupAdmin(GroupService groups) {
   private CompletableFuture<Group> inspected(Caller caller, String name) {
     return groups
         .get(name)
-        .thenApply(
-            group ->
-                GroupAccess.permitted(
-                    caller,
-                    caller.isAllowedForAll(Action.ADMINISTER, group.patterns())
-                        ? Action.ADMINISTER
-                        : Action.CONSUME,
-                    group));
+        .thenApply(group ->
+            GroupAccess.permitted(
+                caller,
+                caller.isAllowedForAll(Action.ADMINISTER, group.patterns())
+                    ? Action.ADMINISTER
+                    : Action.CONSUME,
+                group));
   }
 
   private CompletableFuture<ListPositionsResponse> listPositions(
@@ -246,18 +240,16 @@ record GroupAdmin(GroupService groups) {
         request.getPageToken().isEmpty() ? filter.start() : letterIn(request.getPageToken());
     return inspected(caller, request.getGroup())
         .thenCompose(group -> groups.deadLetters(group, after, limit))
-        .thenApply(
-            read -> {
-              List<DeadLetter> letters =
-                  read.stream().filter(filter::matches).limit(pageSize).toList();
-              var page = ListDeadLettersResponse.newBuilder().addAllDeadLetters(letters);
-              if (letters.size() == pageSize) {
-                page.setNextPageToken(token(letters.get(pageSize - 1)));
-              } else if (read.size() == limit && filter.mayMatchAfter(read.get(limit - 1))) {
-                page.setNextPageToken(token(read.get(limit - 1)));
-              }
-              return page.build();
-            });
+        .thenApply(read -> {
+          List<DeadLetter> letters = read.stream().filter(filter::matches).limit(pageSize).toList();
+          var page = ListDeadLettersResponse.newBuilder().addAllDeadLetters(letters);
+          if (letters.size() == pageSize) {
+            page.setNextPageToken(token(letters.get(pageSize - 1)));
+          } else if (read.size() == limit && filter.mayMatchAfter(read.get(limit - 1))) {
+            page.setNextPageToken(token(read.get(limit - 1)));
+          }
+          return page.build();
+        });
   }
 
   private static String token(DeadLetter last) {
@@ -283,14 +275,13 @@ record GroupAdmin(GroupService groups) {
     long id = WireFormat.id(request.getId());
     return groups
         .get(request.getGroup())
-        .thenApply(
-            group ->
-                GroupAccess.permitted(
-                    caller,
-                    caller.isAllowedForAll(Action.FETCH, group.patterns())
-                        ? Action.FETCH
-                        : Action.CONSUME,
-                    group))
+        .thenApply(group ->
+            GroupAccess.permitted(
+                caller,
+                caller.isAllowedForAll(Action.FETCH, group.patterns())
+                    ? Action.FETCH
+                    : Action.CONSUME,
+                group))
         .thenCompose(group -> groups.deadLetter(group, subject, id))
         .thenApply(found -> found.orElseThrow(() -> notFound(request)));
   }
@@ -312,9 +303,8 @@ record GroupAdmin(GroupService groups) {
     return administered(caller, request.getGroup())
         .thenCompose(
             group -> groups.apply(group, step(kind, group, request.getSubject(), request.getId())))
-        .thenCompose(
-            result ->
-                result.isApplied() ? completedFuture(result) : failedFuture(notFound(request)));
+        .thenCompose(result ->
+            result.isApplied() ? completedFuture(result) : failedFuture(notFound(request)));
   }
 
   private static BrokerException notFound(DeadLetterRequest request) {

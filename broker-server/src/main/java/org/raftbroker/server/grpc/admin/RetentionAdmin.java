@@ -67,23 +67,22 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
     List<SubjectPattern> visible = caller.visible();
     return policies
         .current()
-        .thenApply(
-            retention -> {
-              ListRetentionResponse.Builder response =
-                  ListRetentionResponse.newBuilder().setPaused(retention.isPaused());
-              for (RetentionPolicy policy : retention.policies()) {
-                SubjectPattern subjects = policy.subjects();
-                if (visible.stream().anyMatch(subjects::overlaps)) {
-                  response
-                      .addPoliciesBuilder()
-                      .setSubjects(subjects.toString())
-                      .setLimits(SettingsFormat.toProto(policy.limits()))
-                      .setRemoveSettled(policy.removeSettled())
-                      .setForgetAfterSeconds(policy.forgetAfterSeconds());
-                }
-              }
-              return response.build();
-            });
+        .thenApply(retention -> {
+          ListRetentionResponse.Builder response =
+              ListRetentionResponse.newBuilder().setPaused(retention.isPaused());
+          for (RetentionPolicy policy : retention.policies()) {
+            SubjectPattern subjects = policy.subjects();
+            if (visible.stream().anyMatch(subjects::overlaps)) {
+              response
+                  .addPoliciesBuilder()
+                  .setSubjects(subjects.toString())
+                  .setLimits(SettingsFormat.toProto(policy.limits()))
+                  .setRemoveSettled(policy.removeSettled())
+                  .setForgetAfterSeconds(policy.forgetAfterSeconds());
+            }
+          }
+          return response.build();
+        });
   }
 
   private CompletableFuture<DeleteRetentionResponse> delete(

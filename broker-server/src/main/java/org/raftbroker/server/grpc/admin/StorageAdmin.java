@@ -67,19 +67,18 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
   private CompletableFuture<CheckStorageResponse> check(CheckStorageRequest request) {
     return require()
         .check()
-        .thenApply(
-            checks -> {
-              CheckStorageResponse.Builder response = CheckStorageResponse.newBuilder();
-              for (StorageCheck check : checks) {
-                response
-                    .addChecksBuilder()
-                    .setName(check.name())
-                    .setPassed(check.passed())
-                    .setDetail(check.detail());
-              }
-              require().shards().forEach(status -> response.addShards(toProto(status)));
-              return response.build();
-            });
+        .thenApply(checks -> {
+          CheckStorageResponse.Builder response = CheckStorageResponse.newBuilder();
+          for (StorageCheck check : checks) {
+            response
+                .addChecksBuilder()
+                .setName(check.name())
+                .setPassed(check.passed())
+                .setDetail(check.detail());
+          }
+          require().shards().forEach(status -> response.addShards(toProto(status)));
+          return response.build();
+        });
   }
 
   private static ShardStorage toProto(ArchiveStatus status) {
@@ -139,21 +138,19 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
   private CompletableFuture<Long> skip(Subject subject, long fromId, long toId, long total) {
     long endId = fromId + Math.min(toId - fromId, Archive.EXHAUSTIVE_IDS - 1);
     return CachedArchive.rejecting(require().archive().readIntact(subject, fromId, endId, 1))
-        .thenCompose(
-            found -> {
-              boolean isAllLost = found.messages().isEmpty();
-              long lastLostId = isAllLost ? endId : found.messages().get(0).id() - 1;
-              if (lastLostId < fromId) {
-                return CompletableFuture.completedFuture(total);
-              }
-              return shards
-                  .of(subject)
-                  .skipLost(subject, fromId, lastLostId)
-                  .thenCompose(
-                      skipped ->
-                          isAllLost && skipped > 0 && endId < toId
-                              ? skip(subject, endId + 1, toId, total + skipped)
-                              : CompletableFuture.completedFuture(total + skipped));
-            });
+        .thenCompose(found -> {
+          boolean isAllLost = found.messages().isEmpty();
+          long lastLostId = isAllLost ? endId : found.messages().get(0).id() - 1;
+          if (lastLostId < fromId) {
+            return CompletableFuture.completedFuture(total);
+          }
+          return shards
+              .of(subject)
+              .skipLost(subject, fromId, lastLostId)
+              .thenCompose(skipped ->
+                  isAllLost && skipped > 0 && endId < toId
+                      ? skip(subject, endId + 1, toId, total + skipped)
+                      : CompletableFuture.completedFuture(total + skipped));
+        });
   }
 }

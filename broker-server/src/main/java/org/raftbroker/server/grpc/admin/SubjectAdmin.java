@@ -124,11 +124,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   /** Waits for a change. If the change had no effect, fails with {@code rejection}. */
   private static CompletableFuture<Long> done(
       CompletableFuture<Long> change, BrokerException rejection) {
-    return change.thenCompose(
-        id ->
-            id == 0
-                ? CompletableFuture.failedFuture(rejection)
-                : CompletableFuture.completedFuture(id));
+    return change.thenCompose(id ->
+        id == 0
+            ? CompletableFuture.failedFuture(rejection)
+            : CompletableFuture.completedFuture(id));
   }
 
   private CompletableFuture<SubjectDescription> describeVisible(
@@ -145,13 +144,12 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     return shard
         .reads()
         .describe(subject)
-        .thenApply(
-            known -> {
-              if (known == null || known.state().isDeleted()) {
-                throw notFound(subject);
-              }
-              return description(shard, known);
-            });
+        .thenApply(known -> {
+          if (known == null || known.state().isDeleted()) {
+            throw notFound(subject);
+          }
+          return description(shard, known);
+        });
   }
 
   private CompletableFuture<ListSubjectsResponse> list(Caller caller, ListSubjectsRequest request) {
@@ -164,11 +162,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
         request.getPageToken().isEmpty() ? shards.all().stream() : Stream.of();
     return CompletableFuture.allOf(
             awaited.map(SubjectAdmin::caughtUp).toArray(CompletableFuture[]::new))
-        .thenCompose(
-            done ->
-                request.getOneLevel()
-                    ? new SubjectLevel(part -> listAll(caller, part), request).read()
-                    : listAll(caller, request));
+        .thenCompose(done ->
+            request.getOneLevel()
+                ? new SubjectLevel(part -> listAll(caller, part), request).read()
+                : listAll(caller, request));
   }
 
   /**
@@ -179,11 +176,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     return shard
         .reads()
         .readBarrier()
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.reasonOf(failure) == Reason.NO_QUORUM
-                    ? CompletableFuture.completedFuture(null)
-                    : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            BrokerException.reasonOf(failure) == Reason.NO_QUORUM
+                ? CompletableFuture.completedFuture(null)
+                : CompletableFuture.failedFuture(failure));
   }
 
   private CompletableFuture<ListSubjectsResponse> listAll(

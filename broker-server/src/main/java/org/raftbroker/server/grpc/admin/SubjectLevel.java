@@ -42,13 +42,12 @@ final class SubjectLevel {
   private CompletableFuture<ListSubjectsResponse> readFrom(String token) {
     return flatList
         .apply(request.toBuilder().setPageSize(room).setPageToken(token).build())
-        .thenCompose(
-            found -> {
-              String next = add(found);
-              return next.isEmpty() || room == 0 || ++reads == MAX_READS
-                  ? CompletableFuture.completedFuture(page.setNextPageToken(next).build())
-                  : readFrom(next);
-            });
+        .thenCompose(found -> {
+          String next = add(found);
+          return next.isEmpty() || room == 0 || ++reads == MAX_READS
+              ? CompletableFuture.completedFuture(page.setNextPageToken(next).build())
+              : readFrom(next);
+        });
   }
 
   /** Adds a page of the flat subject list, and returns the page token for the next read. */

@@ -41,14 +41,13 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
     return shard
         .reads()
         .subjects(prefix, after, count)
-        .thenCompose(
-            all -> {
-              List<KnownSubject> found =
-                  all.stream().filter(known -> contains(known.subject())).toList();
-              return all.size() < count || found.size() >= limit
-                  ? CompletableFuture.completedFuture(found)
-                  : read(shard, prefix, all.get(count - 1).subject().name(), limit - found.size())
-                      .thenApply(more -> Stream.concat(found.stream(), more.stream()).toList());
-            });
+        .thenCompose(all -> {
+          List<KnownSubject> found =
+              all.stream().filter(known -> contains(known.subject())).toList();
+          return all.size() < count || found.size() >= limit
+              ? CompletableFuture.completedFuture(found)
+              : read(shard, prefix, all.get(count - 1).subject().name(), limit - found.size())
+                  .thenApply(more -> Stream.concat(found.stream(), more.stream()).toList());
+        });
   }
 }

@@ -244,13 +244,12 @@ public final class BrokerService {
     caller.require(Action.BROADCAST, message.subject());
     return broadcast
         .broadcast(message)
-        .thenApply(
-            reach ->
-                BroadcastResponse.newBuilder()
-                    .setAck(true)
-                    .setReached(reach.subscriptions())
-                    .setUnreachableNodes(reach.unreachableNodes())
-                    .build());
+        .thenApply(reach ->
+            BroadcastResponse.newBuilder()
+                .setAck(true)
+                .setReached(reach.subscriptions())
+                .setUnreachableNodes(reach.unreachableNodes())
+                .build());
   }
 
   private CompletableFuture<IncIdxResponse> reserve(Caller caller, IncIdxRequest request) {

@@ -81,9 +81,8 @@ final class ConsumeCalls {
     GroupService groups = context.groups();
     return groups
         .get(request.getGroup())
-        .thenCompose(
-            group ->
-                groups.settle(GroupAccess.permitted(caller, Action.CONSUME, group), settlements))
+        .thenCompose(group ->
+            groups.settle(GroupAccess.permitted(caller, Action.CONSUME, group), settlements))
         .thenApplyAsync(
             statuses -> response(settlements, statuses),
             context.loops().executorFor(caller.client()));

@@ -88,11 +88,10 @@ final class PublishPart implements PublishResults {
     isComplete = false;
     var unused =
         node.observe(caller, shard, messages, arrivedNanos, shard.publish(messages, fence))
-            .whenComplete(
-                (result, cause) -> {
-                  complete(result, cause, fence);
-                  onComplete.accept(this);
-                });
+            .whenComplete((result, cause) -> {
+              complete(result, cause, fence);
+              onComplete.accept(this);
+            });
   }
 
   private void complete(@Nullable Outcome result, @Nullable Throwable cause, PublishFence fence) {

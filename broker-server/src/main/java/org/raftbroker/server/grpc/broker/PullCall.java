@@ -39,13 +39,12 @@ final class PullCall extends WorkerCall<PullRequest> {
   @Override
   public void onMessage(Request<PullRequest> frame) {
     state = State.COLLECTING;
-    unlessClosed(
-        () -> {
-          PullRequest request = frame.message();
-          Worker worker = WorkerFormat.checked(request, caller.identity());
-          meter.spanShards(context.groups().shardCount());
-          join(worker, group -> collect(request, worker, group));
-        });
+    unlessClosed(() -> {
+      PullRequest request = frame.message();
+      Worker worker = WorkerFormat.checked(request, caller.identity());
+      meter.spanShards(context.groups().shardCount());
+      join(worker, group -> collect(request, worker, group));
+    });
   }
 
   private void collect(PullRequest request, Worker worker, Group group) {
@@ -57,12 +56,11 @@ final class PullCall extends WorkerCall<PullRequest> {
             group,
             request.getLeaseMillis(),
             meter::setRetained);
-    onClose(
-        () -> {
-          if (state != State.RESPONDED) {
-            closePull(Outcome.UNSENT);
-          }
-        });
+    onClose(() -> {
+      if (state != State.RESPONDED) {
+        closePull(Outcome.UNSENT);
+      }
+    });
     await(
         pull.start(Duration.ofMillis(request.getWaitMillis())), result -> respond(result, worker));
   }

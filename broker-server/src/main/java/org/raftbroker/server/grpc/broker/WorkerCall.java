@@ -132,13 +132,12 @@ abstract class WorkerCall<Q> extends ServerCall.Listener<Request<Q>> {
     var unused =
         future.whenCompleteAsync(
             (result, failure) ->
-                unlessClosed(
-                    () -> {
-                      if (failure != null) {
-                        throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
-                      }
-                      step.accept(result);
-                    }),
+                unlessClosed(() -> {
+                  if (failure != null) {
+                    throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                  }
+                  step.accept(result);
+                }),
             context.loops.executorFor(meter.client()));
   }
 

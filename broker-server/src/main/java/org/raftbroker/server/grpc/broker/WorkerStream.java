@@ -106,23 +106,22 @@ final class WorkerStream<Q> extends WorkerCall<Q> implements Relay.Client {
   public void onMessage(Request<Q> frame) {
     boolean isFirst = requests == Requests.AWAITING_WORKER;
     requests = Requests.PAUSED;
-    unlessClosed(
-        () -> {
-          ConsumeRequest request = asConsumeRequest.apply(frame.message());
-          if (request.hasWorker() != isFirst) {
-            throw WorkerFormat.invalid(
-                "worker", "worker must be set in the first frame, and only in the first frame");
-          }
-          List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
-          if (isFirst) {
-            firstFrameBytes = frame.heapBytes();
-            countRetained();
-            worker = WorkerFormat.checked(request.getWorker(), caller.identity());
-            join(worker, group -> pass(startRelay(group), request, settlements));
-          } else {
-            pass(Objects.requireNonNull(relay), request, settlements);
-          }
-        });
+    unlessClosed(() -> {
+      ConsumeRequest request = asConsumeRequest.apply(frame.message());
+      if (request.hasWorker() != isFirst) {
+        throw WorkerFormat.invalid(
+            "worker", "worker must be set in the first frame, and only in the first frame");
+      }
+      List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
+      if (isFirst) {
+        firstFrameBytes = frame.heapBytes();
+        countRetained();
+        worker = WorkerFormat.checked(request.getWorker(), caller.identity());
+        join(worker, group -> pass(startRelay(group), request, settlements));
+      } else {
+        pass(Objects.requireNonNull(relay), request, settlements);
+      }
+    });
   }
 
   private Relay startRelay(Group group) {

@@ -26,16 +26,15 @@ record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.
     }
     AuditLog log = caller.access().audit();
     Supplier<String> text = () -> DebugFormat.singleLine().toString(withoutSecrets(request));
-    return response.whenComplete(
-        (done, failure) -> {
-          if (failure != null) {
-            log.rejected(caller, name, failure, text);
-          } else if (isSampled) {
-            log.sampled(caller, name, text);
-          } else {
-            log.succeeded(caller, name, text);
-          }
-        });
+    return response.whenComplete((done, failure) -> {
+      if (failure != null) {
+        log.rejected(caller, name, failure, text);
+      } else if (isSampled) {
+        log.sampled(caller, name, text);
+      } else {
+        log.succeeded(caller, name, text);
+      }
+    });
   }
 
   @Override

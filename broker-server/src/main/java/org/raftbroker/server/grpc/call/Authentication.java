@@ -61,11 +61,10 @@ public record Authentication(
     MeteredCall meter = MeteredCall.current();
     meter.setRetained(LimitsConfig.MAX_METADATA_BYTES);
     Waiting<Q> waiting =
-        new Waiting<>(
-            () -> {
-              meter.setRetained(0);
-              return start(caller, call, headers, next);
-            });
+        new Waiting<>(() -> {
+          meter.setRetained(0);
+          return start(caller, call, headers, next);
+        });
     var unused = caller.whenCompleteAsync((known, rejection) -> waiting.start(), loops.current());
     return waiting;
   }

@@ -185,11 +185,10 @@ public final class JGroupsSource implements MemberSource {
           }
           GossipAddress.of(address)
               .filter(seen -> isNewer(seen, newestById.get(seen.member().id())))
-              .ifPresent(
-                  seen -> {
-                    newestById.put(seen.member().id(), seen);
-                    addressById.put(seen.member().id(), address);
-                  });
+              .ifPresent(seen -> {
+                newestById.put(seen.member().id(), seen);
+                addressById.put(seen.member().id(), address);
+              });
         }
         gone.retainAll(now.getMembers());
         if (unacknowledged.retainAll(now.getMembers())) {
@@ -208,14 +207,13 @@ public final class JGroupsSource implements MemberSource {
         return;
       }
       GoodBye.of(message)
-          .ifPresent(
-              word -> {
-                switch (word) {
-                  case STOPPING -> recordPresence(sender, Presence.STOPPED);
-                  case LEAVING -> recordPresence(sender, Presence.LEFT);
-                  case HEARD -> heard(sender);
-                }
-              });
+          .ifPresent(word -> {
+            switch (word) {
+              case STOPPING -> recordPresence(sender, Presence.STOPPED);
+              case LEAVING -> recordPresence(sender, Presence.LEFT);
+              case HEARD -> heard(sender);
+            }
+          });
     }
 
     private void recordPresence(Address sender, Presence presence) {

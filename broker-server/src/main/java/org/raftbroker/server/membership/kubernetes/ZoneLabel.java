@@ -22,9 +22,8 @@ public final class ZoneLabel {
   public String read() throws IOException {
     try {
       return api.find("/api/v1/nodes/" + nodeName)
-          .orElseThrow(
-              () ->
-                  new IOException("not found; set KUBERNETES_NODE_NAME to the pod's spec.nodeName"))
+          .orElseThrow(() ->
+              new IOException("not found; set KUBERNETES_NODE_NAME to the pod's spec.nodeName"))
           .path("metadata")
           .path("labels")
           .path(LABEL)

@@ -31,29 +31,26 @@ final class SerfView {
     Map<String, Member> upById = new HashMap<>();
     for (SerfMember agent : agents) {
       announced(agent)
-          .ifPresent(
-              view -> {
-                now.put(agent.name(), view);
-                if (view.presence() == Presence.UP) {
-                  upById.put(view.id(), view.member());
-                }
-              });
+          .ifPresent(view -> {
+            now.put(agent.name(), view);
+            if (view.presence() == Presence.UP) {
+              upById.put(view.id(), view.member());
+            }
+          });
     }
     announcedByAgent = now;
-    now.forEach(
-        (agent, view) -> {
-          if (!view.equals(before.get(agent))) {
-            report(view, upById);
-          }
-        });
-    before.forEach(
-        (agent, view) -> {
-          // Report a live member as failed if its agent no longer advertises it or is no longer
-          // listed by Serf. Members that were already down have been reported before.
-          if (!now.containsKey(agent) && view.presence() == Presence.UP) {
-            report(new MemberView(view.member(), Presence.FAILED), upById);
-          }
-        });
+    now.forEach((agent, view) -> {
+      if (!view.equals(before.get(agent))) {
+        report(view, upById);
+      }
+    });
+    before.forEach((agent, view) -> {
+      // Report a live member as failed if its agent no longer advertises it or is no longer
+      // listed by Serf. Members that were already down have been reported before.
+      if (!now.containsKey(agent) && view.presence() == Presence.UP) {
+        report(new MemberView(view.member(), Presence.FAILED), upById);
+      }
+    });
   }
 
   private void report(MemberView view, Map<String, Member> upById) {

@@ -392,11 +392,10 @@ final class BrokerServiceTest {
   @Test
   void doesNotPublishAfterTheDeadline() {
     Rejection late =
-        Rejection.of(
-            () ->
-                BrokerGrpc.newBlockingStub(node.channel())
-                    .withDeadlineAfter(1, TimeUnit.NANOSECONDS)
-                    .publish(message("orders", "late")));
+        Rejection.of(() ->
+            BrokerGrpc.newBlockingStub(node.channel())
+                .withDeadlineAfter(1, TimeUnit.NANOSECONDS)
+                .publish(message("orders", "late")));
 
     assertThat(late.code()).isEqualTo(Code.DEADLINE_EXCEEDED);
     assertThat(publish("orders", "first")).isEqualTo(1);

@@ -225,13 +225,12 @@ final class ConsumeCallsTest {
 
       assertThat(List.of(pull(5_000), pull(5_000)))
           .map(response -> response.getBatches(0).getMessages(0))
-          .map(
-              leased ->
-                  leased.getLease().getSubject()
-                      + " "
-                      + leased.getLease().getAttempt()
-                      + " "
-                      + leased.getLastFailure())
+          .map(leased ->
+              leased.getLease().getSubject()
+                  + " "
+                  + leased.getLease().getAttempt()
+                  + " "
+                  + leased.getLastFailure())
           .satisfiesExactly(
               first -> assertThat(first).isEqualTo("jobs.small 1 "),
               second -> assertThat(second).startsWith("jobs.large 2 the worker aborted"));

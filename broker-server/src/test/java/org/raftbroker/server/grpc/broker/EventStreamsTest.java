@@ -147,9 +147,8 @@ final class EventStreamsTest {
   /** Regression test: conditions failed for as long as a database outage held up the upgrade. */
   @Test
   void conditionsWorkDuringAnUpgradeButWaitAfterARestore(@TempDir Path directory) {
-    node.replicas.forEach(
-        shard ->
-            shard.startEmpty(directory.resolve("" + shard.shard.number()), FeatureLevel.RECOVERY));
+    node.replicas.forEach(shard ->
+        shard.startEmpty(directory.resolve("" + shard.shard.number()), FeatureLevel.RECOVERY));
     rejectLevel(FeatureLevel.tooLow(FeatureLevel.STREAMS, FeatureLevel.RECOVERY));
 
     assertThat(Rejection.of(() -> publish(append("a", "b"))).reason()).isEqualTo("LEVEL_TOO_LOW");
@@ -192,12 +191,11 @@ final class EventStreamsTest {
     AtomicBoolean isDone = new AtomicBoolean();
     publish(append(large, large, large));
     var writer =
-        CompletableFuture.runAsync(
-            () -> {
-              for (int i = 0; i < 100 && !isDone.get(); i++) {
-                publish(append(large, large, large));
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          for (int i = 0; i < 100 && !isDone.get(); i++) {
+            publish(append(large, large, large));
+          }
+        });
 
     for (int i = 0; i < 6; i++) {
       long acknowledged = last().getId();
@@ -313,12 +311,8 @@ final class EventStreamsTest {
     PublishRequest.Builder request = PublishRequest.newBuilder();
     request.getAppendBuilder().setSubject(ACCOUNT);
     Stream.of(bodies)
-        .forEach(
-            body ->
-                request
-                    .getAppendBuilder()
-                    .addMessagesBuilder()
-                    .setBody(ByteString.copyFromUtf8(body)));
+        .forEach(body ->
+            request.getAppendBuilder().addMessagesBuilder().setBody(ByteString.copyFromUtf8(body)));
     return request;
   }
 }

@@ -492,15 +492,14 @@ final class PublishStreamTest {
     // The node accepts another stream only after the first one has ended.
     Awaitility.await()
         .atMost(10, TimeUnit.SECONDS)
-        .until(
-            () -> {
-              Received<PublishStreamRequest, PublishStreamResponse> second = Received.all();
-              open(second).onNext(frame("orders"));
-              return Awaitility.await()
-                      .atMost(10, TimeUnit.SECONDS)
-                      .until(() -> second.hasEnded() || second.waiting() > 0, done -> done)
-                  && second.waiting() > 0;
-            });
+        .until(() -> {
+          Received<PublishStreamRequest, PublishStreamResponse> second = Received.all();
+          open(second).onNext(frame("orders"));
+          return Awaitility.await()
+                  .atMost(10, TimeUnit.SECONDS)
+                  .until(() -> second.hasEnded() || second.waiting() > 0, done -> done)
+              && second.waiting() > 0;
+        });
   }
 
   @Test

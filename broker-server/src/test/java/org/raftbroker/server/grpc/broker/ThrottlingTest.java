@@ -77,12 +77,11 @@ final class ThrottlingTest {
 
       assertThat(calls)
           .map(Rejection::of)
-          .allSatisfy(
-              rejection -> {
-                assertThat(rejection.reason()).isEqualTo("RATE_LIMITED");
-                assertThat(rejection.message()).startsWith(owner);
-                assertThat(rejection.retryMillis()).isPositive();
-              });
+          .allSatisfy(rejection -> {
+            assertThat(rejection.reason()).isEqualTo("RATE_LIMITED");
+            assertThat(rejection.message()).startsWith(owner);
+            assertThat(rejection.retryMillis()).isPositive();
+          });
     }
     assertThat(node.requests.published).hasValue(0);
   }

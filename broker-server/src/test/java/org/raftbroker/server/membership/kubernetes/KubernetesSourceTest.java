@@ -95,9 +95,8 @@ class KubernetesSourceTest {
 
   private String presences() {
     return membership.members().stream()
-        .map(
-            view ->
-                membership.scaledAway().contains(view.id()) ? "gone" : view.presence().toString())
+        .map(view ->
+            membership.scaledAway().contains(view.id()) ? "gone" : view.presence().toString())
         .collect(Collectors.joining(" "));
   }
 

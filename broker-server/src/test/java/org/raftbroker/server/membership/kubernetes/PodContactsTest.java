@@ -51,12 +51,11 @@ class PodContactsTest {
         for (Membership membership : members) {
           await()
               .atMost(Duration.ofSeconds(30))
-              .until(
-                  () ->
-                      membership.members().stream()
-                              .filter(view -> view.presence() == Presence.UP)
-                              .count()
-                          == 2);
+              .until(() ->
+                  membership.members().stream()
+                          .filter(view -> view.presence() == Presence.UP)
+                          .count()
+                      == 2);
         }
       } finally {
         members.forEach(Membership::close);

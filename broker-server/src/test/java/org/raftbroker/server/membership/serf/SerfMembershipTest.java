@@ -99,10 +99,9 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     Awaitility.await("the agent takes tags")
         .atMost(TIMEOUT)
         .ignoreExceptions()
-        .untilAsserted(
-            () ->
-                SerfProgram.run(
-                    "tags", "-set=role=web", "-set=id=n9", rpc, "-rpc-auth=" + SerfAgent.AUTH_KEY));
+        .untilAsserted(() ->
+            SerfProgram.run(
+                "tags", "-set=role=web", "-set=id=n9", rpc, "-rpc-auth=" + SerfAgent.AUTH_KEY));
     serf().start(two);
 
     awaitUp(here, two);
@@ -156,13 +155,8 @@ final class SerfMembershipTest extends DynamicMembershipTest {
 
         Awaitility.await()
             .atMost(TIMEOUT)
-            .until(
-                () ->
-                    scheduler
-                        .tasks()
-                        .problems()
-                        .toString()
-                        .contains("belongs to the running node n1"));
+            .until(() ->
+                scheduler.tasks().problems().toString().contains("belongs to the running node n1"));
         assertThat(observer.members()).extracting(MemberView::id).containsExactly("n1", "n3");
         owner.close();
       }

@@ -264,14 +264,13 @@ public final class Sender {
   private void resume(long now) {
     Set<String> busy = subjectsOf(stream.inFlight.values());
     retryAt = NEVER;
-    pauses.forEach(
-        (subject, pause) -> {
-          if (pause.state == PauseState.WAITING && busy.contains(subject)) {
-            retryAt = now + MIN_RETRY_DELAY;
-          } else if (pause.state == PauseState.WAITING) {
-            pause.state = PauseState.DUE;
-          }
-        });
+    pauses.forEach((subject, pause) -> {
+      if (pause.state == PauseState.WAITING && busy.contains(subject)) {
+        retryAt = now + MIN_RETRY_DELAY;
+      } else if (pause.state == PauseState.WAITING) {
+        pause.state = PauseState.DUE;
+      }
+    });
     mustRequeue = true;
   }
 

@@ -27,10 +27,9 @@ final class SenderTest {
     return Stream.of(Files.readString(Path.of("../publisher-scenarios.txt")).split("\n\n", -1))
         .skip(1)
         .map(scenario -> scenario.lines().toList())
-        .map(
-            lines ->
-                DynamicTest.dynamicTest(
-                    lines.get(0), () -> assertThat(new Run(lines).transcript).isEqualTo(lines)));
+        .map(lines ->
+            DynamicTest.dynamicTest(
+                lines.get(0), () -> assertThat(new Run(lines).transcript).isEqualTo(lines)));
   }
 
   private static Failure failureOf(String text) {

@@ -224,12 +224,9 @@ public final class ControlPlaneSimulation {
               () -> command(map -> map.withPaused(true)),
               () -> cluster.changeMap(map -> map.withPaused(false)));
       case SPLIT ->
-          command(
-              map ->
-                  ClusterChange.split(
-                      map,
-                      cluster.layout().first(),
-                      Math.min(MAX_SHARDS, cluster.layout().doubled())));
+          command(map ->
+              ClusterChange.split(
+                  map, cluster.layout().first(), Math.min(MAX_SHARDS, cluster.layout().doubled())));
       case REPLICATION_FACTOR ->
           command(map -> ClusterChange.setReplicas(map, world.anyOf(List.of(1, 3, 3, 5, 5))));
       case FINALIZE -> command(Upgrade::finalized);
@@ -259,13 +256,12 @@ public final class ControlPlaneSimulation {
   private void drainUnchecked(String id) {
     temporarily(
         () ->
-            command(
-                map -> {
-                  ClusterMap drained =
-                      ClusterChange.drain(map.withReplicas(1), id).withReplicas(map.replicas());
-                  boolean leadsMap = world.chance(0.5);
-                  return leadsMap ? drained.withPlacements(Placement.of(drained)) : drained;
-                }),
+            command(map -> {
+              ClusterMap drained =
+                  ClusterChange.drain(map.withReplicas(1), id).withReplicas(map.replicas());
+              boolean leadsMap = world.chance(0.5);
+              return leadsMap ? drained.withPlacements(Placement.of(drained)) : drained;
+            }),
         () ->
             cluster.changeMap(
                 map -> map.member(id) == null ? map : ClusterChange.activate(map, id)));

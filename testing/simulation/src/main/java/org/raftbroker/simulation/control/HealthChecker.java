@@ -41,11 +41,10 @@ final class HealthChecker {
     for (ModelGroup group : cluster.groups) {
       boolean isReported =
           problems.stream()
-              .anyMatch(
-                  problem ->
-                      problem.endsWith("no quorum")
-                          && (problem.startsWith("shard " + group.shard)
-                              || !problem.startsWith("shard")));
+              .anyMatch(problem ->
+                  problem.endsWith("no quorum")
+                      && (problem.startsWith("shard " + group.shard)
+                          || !problem.startsWith("shard")));
       Violation.unless(
           !isReported || !group.hasQuorum(ModelReplica::responds),
           "a quorum is reported as lost",
@@ -100,11 +99,10 @@ final class HealthChecker {
     known
         .map()
         .members()
-        .forEach(
-            (id, member) ->
-                map.addMembersBuilder()
-                    .setId(id)
-                    .setState(ClusterMember.State.valueOf(member.state().name())));
+        .forEach((id, member) ->
+            map.addMembersBuilder()
+                .setId(id)
+                .setState(ClusterMember.State.valueOf(member.state().name())));
     for (int shard = 0; shard < known.map().placements().size(); shard++) {
       map.addShardsBuilder().setShard(shard).addAllReplicas(known.map().placement(shard));
     }

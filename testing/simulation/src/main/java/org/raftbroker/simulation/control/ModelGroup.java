@@ -140,13 +140,11 @@ final class ModelGroup {
             .toList();
     List<ModelReplica> winners =
         electors.stream()
-            .filter(
-                candidate ->
-                    hasQuorum(
-                        voter ->
-                            electors.contains(voter)
-                                && candidate.canAsk(voter)
-                                && voter.lastIndex <= candidate.lastIndex))
+            .filter(candidate ->
+                hasQuorum(voter ->
+                    electors.contains(voter)
+                        && candidate.canAsk(voter)
+                        && voter.lastIndex <= candidate.lastIndex))
             .toList();
     if (!winners.isEmpty()) {
       ModelReplica winner = world.anyOf(winners);

@@ -201,16 +201,15 @@ final class ModelNode {
     if (isReachable() && isDecided && world.chance(0.3)) {
       watchMap();
     }
-    cluster.splits.forEach(
-        (child, split) -> {
-          ModelReplica parent = replica(split.parent());
-          if (!replica(child).isClaimed && parent.appliedIndex() >= split.index()) {
-            replica(child).isClaimed = true;
-            if (parent.state == ReplicaState.VOTER && split.voters().contains(id)) {
-              replica(child).startAsVoter(split.index());
-            }
-          }
-        });
+    cluster.splits.forEach((child, split) -> {
+      ModelReplica parent = replica(split.parent());
+      if (!replica(child).isClaimed && parent.appliedIndex() >= split.index()) {
+        replica(child).isClaimed = true;
+        if (parent.state == ReplicaState.VOTER && split.voters().contains(id)) {
+          replica(child).startAsVoter(split.index());
+        }
+      }
+    });
     replicas().forEach(replica -> replica.log.purge());
     replicas().forEach(ModelReplica::checkLeadership);
     if (leadsMap() && world.chance(0.25)) {

@@ -76,9 +76,8 @@ final class ModelProcess {
     prober.step();
     addresses
         .raftAddresses()
-        .forEach(
-            (id, address) ->
-                raftIpById.put(id, cluster.network.lookUp(addresses.endpoint(address).host())));
+        .forEach((id, address) ->
+            raftIpById.put(id, cluster.network.lookUp(addresses.endpoint(address).host())));
     for (ClusterMember member : map.map().members().values()) {
       Violation.unless(
           member.disk().isEmpty()

@@ -40,11 +40,10 @@ public enum Contender {
     return Arrays.stream(values())
         .filter(contender -> contender.id.equals(id))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "unknown system \"%s\"; known: %s"
-                        .formatted(id, Arrays.stream(values()).map(c -> c.id).toList())));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "unknown system \"%s\"; known: %s"
+                    .formatted(id, Arrays.stream(values()).map(c -> c.id).toList())));
   }
 
   /**

@@ -33,9 +33,8 @@ final class EventStreams {
   /** Gives each publisher its own subjects. */
   static List<Publishing> separated(List<Publishing> writers, String name) {
     return IntStream.range(0, writers.size())
-        .<Publishing>mapToObj(
-            n ->
-                (subject, body, key) -> writers.get(n).publish(subject + "." + name + n, body, key))
+        .<Publishing>mapToObj(n ->
+            (subject, body, key) -> writers.get(n).publish(subject + "." + name + n, body, key))
         .toList();
   }
 

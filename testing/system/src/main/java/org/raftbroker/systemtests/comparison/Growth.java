@@ -32,9 +32,8 @@ record Growth(NavigableMap<Integer, Sample> steps) {
 
   List<Turn.Point> curve() {
     return steps.entrySet().stream()
-        .map(
-            step ->
-                new Turn.Point(step.getKey(), Math.round(step.getValue().acknowledgedPerSecond())))
+        .map(step ->
+            new Turn.Point(step.getKey(), Math.round(step.getValue().acknowledgedPerSecond())))
         .toList();
   }
 

@@ -97,10 +97,9 @@ final class NatsServers implements Servers {
       Awaitility.await("NATS takes a message; its logs are in " + directory)
           .atMost(START_TIMEOUT)
           .ignoreExceptionsInstanceOf(IOException.class)
-          .until(
-              () ->
-                  connect(url(server)).jetStream().publish(WorkloadRun.SUBJECTS + 0, new byte[0])
-                      != null);
+          .until(() ->
+              connect(url(server)).jetStream().publish(WorkloadRun.SUBJECTS + 0, new byte[0])
+                  != null);
       readers.add(connect(url(server)));
     }
   }
@@ -274,11 +273,10 @@ final class NatsServers implements Servers {
           connect(url(server))
               .getStreamContext(STREAM)
               .createOrUpdateConsumer(queue)
-              .consume(
-                  job -> {
-                    handler.accept(ByteBuffer.wrap(job.getData()));
-                    job.ack();
-                  });
+              .consume(job -> {
+                handler.accept(ByteBuffer.wrap(job.getData()));
+                job.ack();
+              });
     }
   }
 

@@ -125,10 +125,8 @@ final class Schedule {
       double compilerShare,
       @Nullable List<Turn.Point> curve)
       throws IOException {
-    figures.forEach(
-        (row, figure) ->
-            System.err.printf(
-                "  %s: %s: %s%n", system.contender().id, row.title, row.show(figure)));
+    figures.forEach((row, figure) ->
+        System.err.printf("  %s: %s: %s%n", system.contender().id, row.title, row.show(figure)));
     var machine = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
     Results.append(
         results,

@@ -73,11 +73,10 @@ public final class ScheduleProcess {
 
   public static void main(String[] args) throws Exception {
     // Without this handler, a crashed reader thread would only appear to be slow.
-    Thread.setDefaultUncaughtExceptionHandler(
-        (thread, failure) -> {
-          failure.printStackTrace();
-          System.exit(1);
-        });
+    Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
+      failure.printStackTrace();
+      System.exit(1);
+    });
     Plan plan = new Gson().fromJson(args[0], Plan.class);
     Path directory = Path.of(args[1]);
     new Schedule(plan, directory, Path.of(args[2]), FsyncProbe.medianMillis(directory)).run();

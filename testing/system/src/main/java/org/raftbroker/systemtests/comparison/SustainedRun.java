@@ -22,11 +22,10 @@ final class SustainedRun {
     this.system = system;
     Servers.Publishing publisher = system.servers().publisher();
     publishers =
-        List.of(
-            (subject, body, key) -> {
-              publishedBytes.addAndGet(body.length);
-              return publisher.publish(subject, body, key);
-            });
+        List.of((subject, body, key) -> {
+          publishedBytes.addAndGet(body.length);
+          return publisher.publish(subject, body, key);
+        });
   }
 
   /** Publishes slowly. These messages count towards the stored size. */

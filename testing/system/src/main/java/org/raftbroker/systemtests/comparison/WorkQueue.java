@@ -27,12 +27,11 @@ final class WorkQueue {
       var unused =
           publisher
               .publish(PREFIX + subject.substring(WorkloadRun.SUBJECTS.length()), body, key)
-              .whenComplete(
-                  (response, failure) -> {
-                    if (failure != null) {
-                      handled.completeExceptionally(failure);
-                    }
-                  });
+              .whenComplete((response, failure) -> {
+                if (failure != null) {
+                  handled.completeExceptionally(failure);
+                }
+              });
       return handled;
     };
   }

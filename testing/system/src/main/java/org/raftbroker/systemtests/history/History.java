@@ -113,16 +113,14 @@ public final class History {
     long now = System.nanoTime();
     Instant clock = Instant.now();
     return publishes.stream()
-        .flatMap(
-            publish ->
-                publish.sinceFirstAttempt().stream()
-                    .map(
-                        took ->
-                            new SlowPublish(
-                                took,
-                                clock.minusNanos(now - publish.firstInvokedAtNanos()),
-                                publish.subject(),
-                                publish.attempts())))
+        .flatMap(publish ->
+            publish.sinceFirstAttempt().stream()
+                .map(took ->
+                    new SlowPublish(
+                        took,
+                        clock.minusNanos(now - publish.firstInvokedAtNanos()),
+                        publish.subject(),
+                        publish.attempts())))
         .sorted(Comparator.comparing(SlowPublish::took).reversed())
         .limit(maximum)
         .toList();

@@ -35,13 +35,12 @@ final class Brokerctl {
     connection.add("--server=" + String.join(",", addresses));
     certificates
         .map(all -> all.resolve("nodes/n1"))
-        .ifPresent(
-            own ->
-                connection.addAll(
-                    List.of(
-                        "--tls-ca=" + own.resolve("ca.crt"),
-                        "--tls-cert=" + own.resolve("tls.crt"),
-                        "--tls-key=" + own.resolve("tls.key"))));
+        .ifPresent(own ->
+            connection.addAll(
+                List.of(
+                    "--tls-ca=" + own.resolve("ca.crt"),
+                    "--tls-cert=" + own.resolve("tls.crt"),
+                    "--tls-key=" + own.resolve("tls.key"))));
   }
 
   /** Creates certificates for the maximum number of nodes, the proxies and the client. */

@@ -230,14 +230,13 @@ final class Brokers {
    */
   List<String> quarantines() {
     return all().stream()
-        .flatMap(
-            n ->
-                cluster
-                    .node(n)
-                    .log()
-                    .lines()
-                    .filter(line -> line.contains("replica taken out of service"))
-                    .map(line -> "n" + n + ": " + line))
+        .flatMap(n ->
+            cluster
+                .node(n)
+                .log()
+                .lines()
+                .filter(line -> line.contains("replica taken out of service"))
+                .map(line -> "n" + n + ": " + line))
         .toList();
   }
 }

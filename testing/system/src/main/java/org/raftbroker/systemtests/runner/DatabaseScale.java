@@ -87,9 +87,8 @@ final class DatabaseScale {
     double seconds = after.time.minus(before.time).toMillis() / 1000.0;
     long cpuMillis =
         after.cpuMillisByThread.entrySet().stream()
-            .mapToLong(
-                thread ->
-                    thread.getValue() - before.cpuMillisByThread.getOrDefault(thread.getKey(), 0L))
+            .mapToLong(thread ->
+                thread.getValue() - before.cpuMillisByThread.getOrDefault(thread.getKey(), 0L))
             .sum();
     return new DatabaseLoad(
         subjects,
@@ -122,9 +121,8 @@ final class DatabaseScale {
                       + " WHERE keyspace_name = 'raftbroker'")
               .all()
               .stream()
-              .filter(
-                  row ->
-                      !Set.of("owner", "schema_version", "checkpoints").contains(row.getString(0)))
+              .filter(row ->
+                  !Set.of("owner", "schema_version", "checkpoints").contains(row.getString(0)))
               .mapToLong(row -> row.getLong(1))
               .sum();
     }

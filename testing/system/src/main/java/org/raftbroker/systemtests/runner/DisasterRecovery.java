@@ -177,11 +177,10 @@ final class DisasterRecovery {
       // load the cluster map.
       survivors.stream()
           .filter(n -> n != survivor || isUnaffected.get(0))
-          .forEach(
-              n ->
-                  Wait.until(
-                      "n" + n + " is ready, and reports the lost shard",
-                      () -> cluster.node(n).readiness().matches("(?s).*\"ready\":true.*leader.*")));
+          .forEach(n ->
+              Wait.until(
+                  "n" + n + " is ready, and reports the lost shard",
+                  () -> cluster.node(n).readiness().matches("(?s).*\"ready\":true.*leader.*")));
     }
     report.print(brokerServer(survivors.get(survivors.size() - 1), "--force-new-cluster", "--yes"));
     for (int n : survivors) {
@@ -332,14 +331,13 @@ final class DisasterRecovery {
   }
 
   private void verifyMessages() throws IOException, InterruptedException {
-    published.forEach(
-        (key, body) -> {
-          Optional<String> found = fetch(key);
-          report.require(
-              found.map(body::equals).orElse(!mustSurvive.contains(key)),
-              "message %s of %s was \"%s\", and is now %s"
-                  .formatted(key.getId(), key.getSubject(), body, found));
-        });
+    published.forEach((key, body) -> {
+      Optional<String> found = fetch(key);
+      report.require(
+          found.map(body::equals).orElse(!mustSurvive.contains(key)),
+          "message %s of %s was \"%s\", and is now %s"
+              .formatted(key.getId(), key.getSubject(), body, found));
+    });
     // a replay contains no messages from the lost history
     testbed.brokerctl().run("verify", EVENTS.get(0));
   }

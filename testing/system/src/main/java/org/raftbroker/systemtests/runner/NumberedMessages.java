@@ -57,14 +57,13 @@ final class NumberedMessages {
     var unused =
         publisher
             .publish(subject(number), body(number))
-            .whenComplete(
-                (id, error) -> {
-                  if (error == null) {
-                    acknowledge(number, id);
-                  } else {
-                    failure.compareAndSet(null, error);
-                  }
-                });
+            .whenComplete((id, error) -> {
+              if (error == null) {
+                acknowledge(number, id);
+              } else {
+                failure.compareAndSet(null, error);
+              }
+            });
   }
 
   private synchronized int nextNumber() {

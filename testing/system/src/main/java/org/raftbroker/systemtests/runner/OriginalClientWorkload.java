@@ -49,14 +49,13 @@ final class OriginalClientWorkload implements Workload {
     nodes = testbed.nodeClients();
     Pacer pace = new Pacer(testbed.plan.rate);
     calls =
-        new FutureTask<>(
-            () -> {
-              while (!stopped) {
-                pace.await();
-                call();
-              }
-              return history;
-            });
+        new FutureTask<>(() -> {
+          while (!stopped) {
+            pace.await();
+            call();
+          }
+          return history;
+        });
     new Thread(calls, "original-client").start();
   }
 

@@ -40,29 +40,27 @@ final class Producer implements AutoCloseable {
       IntFunction<String> bodies,
       Listener listener) {
     publishing =
-        new FutureTask<>(
-            () -> {
-              Random random = new Random(seed);
-              Pacer pace = new Pacer(perSecond);
-              List<CompletableFuture<?>> responses = new ArrayList<>();
-              try (Publisher publisher = client.publisher()) {
-                while (!stopped) {
-                  pace.await();
-                  String subject = prefix + "." + random.nextInt(subjects);
-                  String body = bodies.apply(responses.size());
-                  responses.add(
-                      publisher
-                          .publish(subject, ByteString.copyFromUtf8(body))
-                          .thenAccept(
-                              id -> {
-                                heads.merge(subject, id, Math::max);
-                                listener.acknowledged(subject, id, body);
-                              }));
-                }
-              }
-              responses.forEach(CompletableFuture::join);
-              return (long) responses.size();
-            });
+        new FutureTask<>(() -> {
+          Random random = new Random(seed);
+          Pacer pace = new Pacer(perSecond);
+          List<CompletableFuture<?>> responses = new ArrayList<>();
+          try (Publisher publisher = client.publisher()) {
+            while (!stopped) {
+              pace.await();
+              String subject = prefix + "." + random.nextInt(subjects);
+              String body = bodies.apply(responses.size());
+              responses.add(
+                  publisher
+                      .publish(subject, ByteString.copyFromUtf8(body))
+                      .thenAccept(id -> {
+                        heads.merge(subject, id, Math::max);
+                        listener.acknowledged(subject, id, body);
+                      }));
+            }
+          }
+          responses.forEach(CompletableFuture::join);
+          return (long) responses.size();
+        });
     new Thread(publishing, "producer-" + prefix).start();
   }
 

@@ -156,17 +156,14 @@ final class QueueWorkload implements Workload.WithWorkers {
     WorkCheck.Verdict verdict = WorkCheck.of(producer.heads(), deadLetters, events);
     verdict
         .findings()
-        .forEach(
-            (violation, places) -> {
-              if (leasesSurvive || violation != Violation.SPURIOUS_REDELIVERY) {
-                report.fail(
-                    "%s %s times: %s"
-                        .formatted(
-                            violation,
-                            places.size(),
-                            places.stream().limit(SHOWN_PER_KIND).toList()));
-              }
-            });
+        .forEach((violation, places) -> {
+          if (leasesSurvive || violation != Violation.SPURIOUS_REDELIVERY) {
+            report.fail(
+                "%s %s times: %s"
+                    .formatted(
+                        violation, places.size(), places.stream().limit(SHOWN_PER_KIND).toList()));
+          }
+        });
     return verdict.redelivered();
   }
 

@@ -60,17 +60,16 @@ final class RetentionWorkload implements Workload.WithWorkers {
     }
     group.awaitWorkers(plan.workers);
     work =
-        new FutureTask<>(
-            () -> {
-              try (Publisher publisher = testbed.client().publisher()) {
-                jobs.run(
-                    publisher,
-                    new Pacer(plan.jobRate),
-                    plan.jobs == null ? Integer.MAX_VALUE : plan.jobs,
-                    seed);
-              }
-              return jobs;
-            });
+        new FutureTask<>(() -> {
+          try (Publisher publisher = testbed.client().publisher()) {
+            jobs.run(
+                publisher,
+                new Pacer(plan.jobRate),
+                plan.jobs == null ? Integer.MAX_VALUE : plan.jobs,
+                seed);
+          }
+          return jobs;
+        });
     new Thread(work, "producer-jobs").start();
   }
 

@@ -49,11 +49,10 @@ public final class Runner implements Callable<Integer> {
   public static CommandLine commandLine() {
     Runner runner = new Runner();
     CommandLine line = new CommandLine(runner).setCaseInsensitiveEnumValuesAllowed(true);
-    return line.setDefaultValueProvider(
-        argument ->
-            argument instanceof OptionSpec option
-                ? runner.plan.presetValue(option, line.getCommandSpec())
-                : null);
+    return line.setDefaultValueProvider(argument ->
+        argument instanceof OptionSpec option
+            ? runner.plan.presetValue(option, line.getCommandSpec())
+            : null);
   }
 
   Plan plan() {

@@ -161,10 +161,9 @@ public final class Scale implements Callable<Integer> {
           "reduced the size to %s MiB: %s MiB would need %s MiB of disk space, but %s MiB are free"
               .formatted(fitting >> 20, wanted >> 20, disk.neededBytes(wanted) >> 20, free >> 20));
     }
-    return run(
-        home ->
-            compareSizes(fitting, home)
-                + (hasStepOptions() ? "" : "; " + compareSubjects(SUBJECTS, home)));
+    return run(home ->
+        compareSizes(fitting, home)
+            + (hasStepOptions() ? "" : "; " + compareSubjects(SUBJECTS, home)));
   }
 
   private boolean hasStepOptions() {

@@ -90,9 +90,8 @@ final class StreamWorkload implements Workload {
     boolean isPattern = method == Method.READ_PATTERN;
     StartAt start =
         known
-            .map(
-                last ->
-                    isPattern ? StartAt.position(last.getPosition()) : StartAt.id(last.getId() + 1))
+            .map(last ->
+                isPattern ? StartAt.position(last.getPosition()) : StartAt.id(last.getId() + 1))
             .orElse(StartAt.earliest());
     try (Stream<MessageResponse> newer = client.read(isPattern ? PATTERN : SUBJECT, start)) {
       return newer.reduce((earlier, later) -> later).or(() -> known);

@@ -232,12 +232,11 @@ final class Testbed implements AutoCloseable {
         .list(prefix)
         .filter(listed -> listed.getStoredMessages() > 0)
         .map(SubjectDescription::getSubject)
-        .forEach(
-            name ->
-                Wait.until(
-                    "the local copies of " + name + " are evicted",
-                    EVICTION_TIMEOUT,
-                    () -> subjects.describe(name).join().getStoredMessages() == 0));
+        .forEach(name ->
+            Wait.until(
+                "the local copies of " + name + " are evicted",
+                EVICTION_TIMEOUT,
+                () -> subjects.describe(name).join().getStoredMessages() == 0));
   }
 
   /** Starts a node that is down, and waits until it is ready. */

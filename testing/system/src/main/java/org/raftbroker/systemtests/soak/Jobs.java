@@ -62,11 +62,10 @@ public final class Jobs {
       var unused =
           publisher
               .publish("jobs." + job, ByteString.copyFrom(body))
-              .exceptionally(
-                  failure -> {
-                    rejected.completeExceptionally(failure);
-                    return 0L;
-                  });
+              .exceptionally(failure -> {
+                rejected.completeExceptionally(failure);
+                return 0L;
+              });
       published = job + 1;
     }
     awaitFewerThan(1);

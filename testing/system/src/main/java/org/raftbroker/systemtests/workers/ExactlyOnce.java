@@ -27,12 +27,14 @@ public record ExactlyOnce(String jdbcUrl, Queue<Connection> idle) implements Mes
   private static final String TABLES =
       """
       CREATE TABLE IF NOT EXISTS handled (subject text PRIMARY KEY, last_id bigint NOT NULL);
-      CREATE TABLE IF NOT EXISTS invoices (subject text, message_id bigint, body text)""";
+      CREATE TABLE IF NOT EXISTS invoices (subject text, message_id bigint, body text)\
+      """;
 
   private static final String ADVANCE =
       """
       INSERT INTO handled VALUES (?, ?) ON CONFLICT (subject)
-      DO UPDATE SET last_id = excluded.last_id WHERE handled.last_id < excluded.last_id""";
+      DO UPDATE SET last_id = excluded.last_id WHERE handled.last_id < excluded.last_id\
+      """;
 
   private static final String EFFECT = "INSERT INTO invoices VALUES (?, ?, ?)";
 

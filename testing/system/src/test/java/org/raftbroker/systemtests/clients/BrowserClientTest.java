@@ -190,15 +190,15 @@ class BrowserClientTest {
     List<String> responses =
         browser.texts(
             """
-        const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
-        const post = (method, fields) => fetch(arguments[0] + method, {
-          method: "POST",
-          headers: { "content-type": "application/json", traceparent },
-          body: JSON.stringify({ subject: "web.json", ...fields }),
-        }).then(async (response) => `${response.status} ${await response.text()}`, String);
-        return post("Publish", { body: "aGk=" }).then((first) =>
-          Promise.all([first, post("Publish", { data: "aGk=" }), post("Fetch", { id: 9 })]));
-        """,
+            const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+            const post = (method, fields) => fetch(arguments[0] + method, {
+              method: "POST",
+              headers: { "content-type": "application/json", traceparent },
+              body: JSON.stringify({ subject: "web.json", ...fields }),
+            }).then(async (response) => `${response.status} ${await response.text()}`, String);
+            return post("Publish", { body: "aGk=" }).then((first) =>
+              Promise.all([first, post("Publish", { data: "aGk=" }), post("Fetch", { id: 9 })]));
+            """,
             envoy.uri("/broker.Broker/").toString());
 
     assertThat(responses)
@@ -336,15 +336,14 @@ class BrowserClientTest {
   private static int nodeWithSubscription(LocalCluster cluster, String subject) {
     return IntStream.rangeClosed(1, cluster.size())
         .filter(n -> cluster.node(n).isRunning())
-        .filter(
-            n ->
-                cluster
-                    .client(n)
-                    .admin(TIMEOUT)
-                    .listSubscriptions(ListSubscriptionsRequest.getDefaultInstance())
-                    .getSubscriptionsList()
-                    .stream()
-                    .anyMatch(subscription -> subscription.getSubject().equals(subject)))
+        .filter(n ->
+            cluster
+                .client(n)
+                .admin(TIMEOUT)
+                .listSubscriptions(ListSubscriptionsRequest.getDefaultInstance())
+                .getSubscriptionsList()
+                .stream()
+                .anyMatch(subscription -> subscription.getSubject().equals(subject)))
         .findFirst()
         .orElseThrow();
   }

@@ -663,12 +663,11 @@ class ClientBehaviourTest {
     enqueue("a", numbered("%d", 500).toArray(String[]::new));
     AtomicBoolean stopped = new AtomicBoolean();
     CompletableFuture<Void> traffic =
-        CompletableFuture.runAsync(
-            () -> {
-              while (!stopped.get()) {
-                enqueue("a", "more");
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (!stopped.get()) {
+            enqueue("a", "more");
+          }
+        });
 
     try {
       for (String name : List.of(group + ".a", group + ".>")) {
@@ -854,11 +853,10 @@ class ClientBehaviourTest {
 
       Awaitility.await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(envoy.calls())
-                      .map(Envoy.Call::certificate)
-                      .containsOnly("CN=shop Bearer first", "CN=shop Bearer second"));
+          .untilAsserted(() ->
+              assertThat(envoy.calls())
+                  .map(Envoy.Call::certificate)
+                  .containsOnly("CN=shop Bearer first", "CN=shop Bearer second"));
     }
   }
 
@@ -931,15 +929,14 @@ class ClientBehaviourTest {
 
     Awaitility.await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(client.printed("event"))
-                    .containsSubsequence(
-                        "PublishStream " + NOBODY + " 0 false false",
-                        "PublishStream " + address(1) + " 1 false true",
-                        "Fetch " + address(1) + " 1 true true",
-                        "PublishStream " + address(1) + " 1 false true",
-                        "SubscribeBatches " + address(1) + " 1 false true"));
+        .untilAsserted(() ->
+            assertThat(client.printed("event"))
+                .containsSubsequence(
+                    "PublishStream " + NOBODY + " 0 false false",
+                    "PublishStream " + address(1) + " 1 false true",
+                    "Fetch " + address(1) + " 1 true true",
+                    "PublishStream " + address(1) + " 1 false true",
+                    "SubscribeBatches " + address(1) + " 1 false true"));
     assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
   }
 

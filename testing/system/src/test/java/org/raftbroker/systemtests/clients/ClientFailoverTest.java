@@ -76,25 +76,21 @@ class ClientFailoverTest {
     killLeader();
 
     assertThat(publishers)
-        .allSatisfy(
-            publisher -> {
-              assertThat(publisher.response()).isEqualTo(String.join(",", numbered("%d", count)));
-              assertThat(publisher.printed("event PublishStream"))
-                  .contains(throttledLeader + " 0 false false");
-              assertThat(publisher.await("received", count))
-                  .isEqualTo(numbered("%1$d %1$d", count));
-              assertThat(publisher.ask("unsubscribe", "-")).isEqualTo("ok");
-            });
+        .allSatisfy(publisher -> {
+          assertThat(publisher.response()).isEqualTo(String.join(",", numbered("%d", count)));
+          assertThat(publisher.printed("event PublishStream"))
+              .contains(throttledLeader + " 0 false false");
+          assertThat(publisher.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
+          assertThat(publisher.ask("unsubscribe", "-")).isEqualTo("ok");
+        });
     assertThat(workers)
-        .allSatisfy(
-            worker -> {
-              assertThat(worker.await("received", count))
-                  .as("of the pattern")
-                  .isEqualTo(numbered("%1$d %1$d", count));
-              assertThat(finishJobs(worker)).containsExactly("1 1", "2 1");
-              assertThat(worker.printed("event Consume"))
-                  .contains(address(leader) + " 0 false false");
-            });
+        .allSatisfy(worker -> {
+          assertThat(worker.await("received", count))
+              .as("of the pattern")
+              .isEqualTo(numbered("%1$d %1$d", count));
+          assertThat(finishJobs(worker)).containsExactly("1 1", "2 1");
+          assertThat(worker.printed("event Consume")).contains(address(leader) + " 0 false false");
+        });
   }
 
   /** Regression test: unawaited publishes were reordered, and closing the client dropped them. */
@@ -113,14 +109,13 @@ class ClientFailoverTest {
     killLeader();
 
     assertThat(clients)
-        .allSatisfy(
-            client -> {
-              assertThat(client.response()).isEqualTo("ok");
-              assertThat(client.printed("event PublishStream " + address(follower))).isNotEmpty();
-              assertThat(admin.subjects().describe("closed." + client).join().getLastId())
-                  .isEqualTo(count);
-              assertStoredInOrder("closed." + client, count);
-            });
+        .allSatisfy(client -> {
+          assertThat(client.response()).isEqualTo("ok");
+          assertThat(client.printed("event PublishStream " + address(follower))).isNotEmpty();
+          assertThat(admin.subjects().describe("closed." + client).join().getLastId())
+              .isEqualTo(count);
+          assertStoredInOrder("closed." + client, count);
+        });
   }
 
   private List<ClientDriver> connectAll(String firstAddress) throws InterruptedException {

@@ -93,15 +93,14 @@ class ClientRollbackTest {
     cluster.restoreAllNodes();
     try (BrokerClient publisher = BrokerClient.connect(address)) {
       Stream.concat(SUBJECTS.stream(), Stream.of("handled.stored", "handled.idle"))
-          .forEach(
-              subject ->
-                  publisher
-                      .publish(
-                          PublishRequest.newBuilder()
-                              .setSubject(subject)
-                              .setBody(ByteString.copyFromUtf8("new"))
-                              .build())
-                      .join());
+          .forEach(subject ->
+              publisher
+                  .publish(
+                      PublishRequest.newBuilder()
+                          .setSubject(subject)
+                          .setBody(ByteString.copyFromUtf8("new"))
+                          .build())
+                  .join());
     }
 
     for (ClientDriver client : clients) {
@@ -110,9 +109,8 @@ class ClientRollbackTest {
       assertThat(client.printed("rollback"))
           .as("%s", client)
           .map(line -> line.split(" ", -1))
-          .allSatisfy(
-              words ->
-                  assertThat(Long.parseLong(words[1])).isBetween(beforeBackup - 1_000, afterBackup))
+          .allSatisfy(words ->
+              assertThat(Long.parseLong(words[1])).isBetween(beforeBackup - 1_000, afterBackup))
           .map(words -> words[0])
           .containsExactlyInAnyOrder("handled.lost.a", "handled.lost.*", "handled.stored");
       assertThat(client.warnings(WARNING))
@@ -130,10 +128,9 @@ class ClientRollbackTest {
     PublishRequest probe = PublishRequest.newBuilder().setSubject(subject).build();
     Awaitility.await()
         .atMost(ClientDriver.TIMEOUT)
-        .until(
-            () ->
-                cluster.client(1).broker(ClientDriver.TIMEOUT).broadcast(probe).getReached()
-                    == expected);
+        .until(() ->
+            cluster.client(1).broker(ClientDriver.TIMEOUT).broadcast(probe).getReached()
+                == expected);
   }
 
   private static String ctl(String address, String... words) {

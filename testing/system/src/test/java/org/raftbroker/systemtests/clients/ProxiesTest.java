@@ -77,10 +77,9 @@ class ProxiesTest {
     cluster.node(1).kill();
 
     assertThat(clients)
-        .allSatisfy(
-            client ->
-                assertThat(client.await("finished", BURST + 1))
-                    .allMatch(line -> line.endsWith(" true")));
+        .allSatisfy(client ->
+            assertThat(client.await("finished", BURST + 1))
+                .allMatch(line -> line.endsWith(" true")));
     assertThat(clients.get(0).publish(program + ".followed", "a")).isEqualTo("1");
     assertThat(clients)
         .allSatisfy(client -> assertThat(client.await("received", 1)).containsExactly("1 a"));
@@ -101,16 +100,15 @@ class ProxiesTest {
     }
 
     assertThat(clients)
-        .allSatisfy(
-            client -> {
-              assertThat(client.await("tracked limited." + client, BURST))
-                  .filteredOn(result -> !result.endsWith(" stored"))
-                  .singleElement()
-                  .asString()
-                  .startsWith("100 ")
-                  .contains("client_max_body_size");
-              assertThat(client.publish("limited." + client, "last")).isEqualTo("" + BURST);
-            });
+        .allSatisfy(client -> {
+          assertThat(client.await("tracked limited." + client, BURST))
+              .filteredOn(result -> !result.endsWith(" stored"))
+              .singleElement()
+              .asString()
+              .startsWith("100 ")
+              .contains("client_max_body_size");
+          assertThat(client.publish("limited." + client, "last")).isEqualTo("" + BURST);
+        });
   }
 
   /** Returns the guide's configuration, with this test's ports. */

@@ -213,11 +213,10 @@ public class SpringBootTest {
         .pollInterval(Duration.ofMillis(500))
         .failFast(
             () -> assertThat(application.isRunning()).as("%s", application.printed()).isTrue())
-        .untilAsserted(
-            () -> {
-              application.input("state");
-              assertThat(application.printed("state")).contains(state);
-            });
+        .untilAsserted(() -> {
+          application.input("state");
+          assertThat(application.printed("state")).contains(state);
+        });
   }
 
   private static String address(LocalCluster cluster) {

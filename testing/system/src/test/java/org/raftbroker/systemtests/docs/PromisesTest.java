@@ -34,11 +34,10 @@ class PromisesTest {
   void everyRowNamesExistingTests() {
     assertThat(findAll("(?m)^\\| (?!Promise |-).+? \\|(.*)", promises))
         .isNotEmpty()
-        .allSatisfy(
-            cell ->
-                assertThat(findAll("`(.+?)`", cell))
-                    .isNotEmpty()
-                    .allSatisfy(test -> assertThat(exists(test)).as(test).isTrue()));
+        .allSatisfy(cell ->
+            assertThat(findAll("`(.+?)`", cell))
+                .isNotEmpty()
+                .allSatisfy(test -> assertThat(exists(test)).as(test).isTrue()));
   }
 
   @Test

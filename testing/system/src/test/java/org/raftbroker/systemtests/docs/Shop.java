@@ -98,12 +98,11 @@ final class Shop implements AutoCloseable {
 
   private void check(CompletableFuture<?> call) {
     var unused =
-        call.whenComplete(
-            (result, error) -> {
-              if (error != null) {
-                failure.completeExceptionally(error);
-              }
-            });
+        call.whenComplete((result, error) -> {
+          if (error != null) {
+            failure.completeExceptionally(error);
+          }
+        });
   }
 
   @Override

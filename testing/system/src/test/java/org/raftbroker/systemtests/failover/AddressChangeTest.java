@@ -57,22 +57,19 @@ class AddressChangeTest {
       Awaitility.await("DNS is down")
           .during(Duration.ofSeconds(10))
           .atMost(TIMEOUT)
-          .until(
-              () ->
-                  nodes.stream()
-                      .allMatch(node -> node.log().contains("keeping its last IP address")));
+          .until(() ->
+              nodes.stream().allMatch(node -> node.log().contains("keeping its last IP address")));
       cluster.killLeader(0);
 
       int leader = cluster.leaderOf(0);
       assertThat(cluster.client(leader).publish("orders", "second")).isEqualTo(2);
       Awaitility.await("the lost replica is reported")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                assertThat(cluster.node(leader).httpBody("/metrics"))
-                    .containsPattern("type=\"UNDER_REPLICATED\"} 1");
-                assertThat(cluster.node(leader).log()).contains("member is unreachable");
-              });
+          .untilAsserted(() -> {
+            assertThat(cluster.node(leader).httpBody("/metrics"))
+                .containsPattern("type=\"UNDER_REPLICATED\"} 1");
+            assertThat(cluster.node(leader).log()).contains("member is unreachable");
+          });
     }
   }
 

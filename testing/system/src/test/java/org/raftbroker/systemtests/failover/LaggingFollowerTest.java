@@ -55,11 +55,10 @@ class LaggingFollowerTest {
       Awaitility.await("the leader has given up the entries that the follower lacks")
           .atMost(TIMEOUT)
           .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
-          .until(
-              () -> {
-                cluster.client(leader).publish("filler", FILLER);
-                return cluster.node(leader).firstLogIndex(0) > lastKnown + 1;
-              });
+          .until(() -> {
+            cluster.client(leader).publish("filler", FILLER);
+            return cluster.node(leader).firstLogIndex(0) > lastKnown + 1;
+          });
       cluster.restart(follower);
       Awaitility.await("the follower has been sent a snapshot")
           .atMost(TIMEOUT)

@@ -60,9 +60,8 @@ class MajorityLostTest {
     cluster.node(1).kill();
     cluster.node(3).kill();
     Rejection rejection =
-        Rejection.of(
-            () ->
-                cluster.client(2).broker(DEADLINE).publish(publish("majority-lost.back", "lost?")));
+        Rejection.of(() ->
+            cluster.client(2).broker(DEADLINE).publish(publish("majority-lost.back", "lost?")));
     assertThat(rejection.code()).isEqualTo(Status.Code.UNAVAILABLE);
 
     cluster.restart(3);

@@ -283,11 +283,10 @@ class EnvoyTest {
       Awaitility.await("node 2 gets calls, too")
           .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(20))
-          .until(
-              () -> {
-                client.publish("envoy.connected", "by some node");
-                return publishedAt(cluster.node(2)) > before;
-              });
+          .until(() -> {
+            client.publish("envoy.connected", "by some node");
+            return publishedAt(cluster.node(2)) > before;
+          });
       wire.loseResponses();
       List<ListenableFuture<PublishResponse>> responses = new ArrayList<>();
       for (int i = 1; i <= count; i++) {
@@ -452,18 +451,17 @@ class EnvoyTest {
         Subscription subscription = client.subscribe("envoy.age", StartAt.earliest())) {
       Awaitility.await("fetches have used two connections")
           .atMost(TIMEOUT)
-          .until(
-              () -> {
-                long id = client.publish("envoy.age", ByteString.EMPTY).get(30, TimeUnit.SECONDS);
-                assertThat(subscription.next().getId()).isEqualTo(id);
-                assertThat(client.fetch("envoy.age", id)).succeedsWithin(TIMEOUT);
-                return envoy.calls().stream()
-                        .filter(call -> call.method().endsWith("/Fetch"))
-                        .map(Envoy.Call::client)
-                        .distinct()
-                        .count()
-                    > 1;
-              });
+          .until(() -> {
+            long id = client.publish("envoy.age", ByteString.EMPTY).get(30, TimeUnit.SECONDS);
+            assertThat(subscription.next().getId()).isEqualTo(id);
+            assertThat(client.fetch("envoy.age", id)).succeedsWithin(TIMEOUT);
+            return envoy.calls().stream()
+                    .filter(call -> call.method().endsWith("/Fetch"))
+                    .map(Envoy.Call::client)
+                    .distinct()
+                    .count()
+                > 1;
+          });
 
       assertThat(envoy.calls()).noneMatch(call -> call.method().contains("Subscribe"));
     }
@@ -475,11 +473,8 @@ class EnvoyTest {
         NodeClient client = envoy.clientAt("127.0.0.1")) {
       assertThat(client.publish("envoy.limits", "within the limit")).isEqualTo(1);
       assertThat(
-              Rejection.of(
-                      () ->
-                          client
-                              .admin(TIMEOUT)
-                              .describeNode(DescribeNodeRequest.getDefaultInstance()))
+              Rejection.of(() ->
+                      client.admin(TIMEOUT).describeNode(DescribeNodeRequest.getDefaultInstance()))
                   .code())
           .isEqualTo(Status.Code.UNIMPLEMENTED);
 
@@ -812,15 +807,14 @@ class EnvoyTest {
 
   private static HttpRequest.BodyPublisher byteByByte(String text) {
     var bytes =
-        BodyPublishers.ofInputStream(
-            () ->
-                new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)) {
-                  @Override
-                  public synchronized int read(byte[] buffer, int offset, int length) {
-                    LockSupport.parkNanos(2_000_000); // so that Envoy receives separate chunks
-                    return super.read(buffer, offset, 1);
-                  }
-                });
+        BodyPublishers.ofInputStream(() ->
+            new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)) {
+              @Override
+              public synchronized int read(byte[] buffer, int offset, int length) {
+                LockSupport.parkNanos(2_000_000); // so that Envoy receives separate chunks
+                return super.read(buffer, offset, 1);
+              }
+            });
     return BodyPublishers.fromPublisher(bytes, text.length());
   }
 
@@ -873,7 +867,8 @@ class EnvoyTest {
     String append =
         """
         {"append": {"subject": "envoy.events", "messages": [{"headers": {"data": "1"}}, {"body": "aGk="}]},
-         "expectedLastId": 0}""";
+         "expectedLastId": 0}\
+        """;
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
       HttpClient http = browser(envoy);
 

@@ -78,12 +78,11 @@ class GreedyClientTest {
       Awaitility.await().atMost(TIMEOUT).until(() -> rejections.size() > 30);
 
       assertThat(rejections)
-          .allSatisfy(
-              rejection -> {
-                assertThat(rejection.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-                assertThat(rejection.reason()).isEqualTo("SLOW_CONSUMER");
-                assertThat(rejection.message()).contains("4194", "a quarter of its heap", "read");
-              });
+          .allSatisfy(rejection -> {
+            assertThat(rejection.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+            assertThat(rejection.reason()).isEqualTo("SLOW_CONSUMER");
+            assertThat(rejection.message()).contains("4194", "a quarter of its heap", "read");
+          });
       othersAreServed(cluster);
     }
   }

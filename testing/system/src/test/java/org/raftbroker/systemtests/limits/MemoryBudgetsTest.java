@@ -109,18 +109,16 @@ class MemoryBudgetsTest {
     // The full call budget sheds most of a burst, and the rest may not fill the publish budget.
     ConditionFactory polling =
         Awaitility.await().pollInterval(Duration.ofSeconds(1)).atMost(TIMEOUT.multipliedBy(2));
-    polling.untilAsserted(
-        () -> {
-          publishers.forEach(Publisher::publishIfIdle);
-          sample(cluster, peaks);
-          assertThat(peaks.get("broker_unread_bytes")).as("unread").isGreaterThan(32L << 20);
-          assertThat(peaks.get("broker_publishes_waiting")).as("waiting").isPositive();
-        });
-    polling.until(
-        () -> {
-          sample(cluster, peaks);
-          return publishers.stream().allMatch(Publisher::isIdle);
-        });
+    polling.untilAsserted(() -> {
+      publishers.forEach(Publisher::publishIfIdle);
+      sample(cluster, peaks);
+      assertThat(peaks.get("broker_unread_bytes")).as("unread").isGreaterThan(32L << 20);
+      assertThat(peaks.get("broker_publishes_waiting")).as("waiting").isPositive();
+    });
+    polling.until(() -> {
+      sample(cluster, peaks);
+      return publishers.stream().allMatch(Publisher::isIdle);
+    });
 
     System.out.println("all budgets: " + peaks);
     assertThat(peaks.get("resident")).isLessThan(768L << 20);

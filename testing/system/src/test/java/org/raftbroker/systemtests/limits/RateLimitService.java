@@ -118,11 +118,10 @@ final class RateLimitService implements AutoCloseable {
     Awaitility.await("a program listens at " + address(port))
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(50))
-        .until(
-            () -> {
-              program.requireRunning();
-              return isListening(port);
-            });
+        .until(() -> {
+          program.requireRunning();
+          return isListening(port);
+        });
   }
 
   private boolean isListening(int port) {

@@ -272,19 +272,17 @@ class BrokerctlGroupsTest {
     var request = DescribeGroupRequest.newBuilder().setName(group).build();
     Awaitility.await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(node.admin(TIMEOUT).describeGroup(request))
-                    .extracting(GroupDescription::getBacklog, GroupDescription::getInFlight)
-                    .containsExactly(messages, 0L));
+        .untilAsserted(() ->
+            assertThat(node.admin(TIMEOUT).describeGroup(request))
+                .extracting(GroupDescription::getBacklog, GroupDescription::getInFlight)
+                .containsExactly(messages, 0L));
   }
 
   private static void awaitDeadLetters(BrokerClient client, Long... ids) {
     Awaitility.await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(client.groups().deadLetters("ctl-poison").map(DeadLetter::getId))
-                    .containsExactly(ids));
+        .untilAsserted(() ->
+            assertThat(client.groups().deadLetters("ctl-poison").map(DeadLetter::getId))
+                .containsExactly(ids));
   }
 }

@@ -214,13 +214,11 @@ class GroupsTest {
     List<String> names =
         IntStream.range(0, 20)
             .mapToObj(i -> "election." + i)
-            .filter(
-                name ->
-                    admin(cluster)
-                            .createSubject(
-                                CreateSubjectRequest.newBuilder().setSubject(name).build())
-                            .getShard()
-                        == 0)
+            .filter(name ->
+                admin(cluster)
+                        .createSubject(CreateSubjectRequest.newBuilder().setSubject(name).build())
+                        .getShard()
+                    == 0)
             .toList();
     int leader = cluster.leaderOf(0);
     NodeClient survivor = cluster.client(1 + leader % 3);
@@ -329,13 +327,12 @@ class GroupsTest {
     List<PublishResult> results =
         IntStream.range(0, 9)
             .parallel()
-            .mapToObj(
-                i ->
-                    cluster
-                        .client(1 + i % 3)
-                        .broker(TIMEOUT)
-                        .publishBatch(PublishBatchRequest.newBuilder().addMessages(first).build())
-                        .getResults(0))
+            .mapToObj(i ->
+                cluster
+                    .client(1 + i % 3)
+                    .broker(TIMEOUT)
+                    .publishBatch(PublishBatchRequest.newBuilder().addMessages(first).build())
+                    .getResults(0))
             .toList();
 
     assertThat(results).map(PublishResult::getId).containsOnlyOnce(1L).containsOnly(0L, 1L);
@@ -356,48 +353,42 @@ class GroupsTest {
                 Rejection.of(() -> Receiver.create(node, "g", GroupSettings.newBuilder())),
                 Rejection.of(
                     () -> Receiver.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
-                Rejection.of(
-                    () ->
-                        Receiver.create(
-                            node, "g", subjects("a").setUnordered(true).setStopOnDeadLetter(true))),
-                Rejection.of(
-                    () ->
-                        admin(cluster)
-                            .updateGroup(
-                                UpdateGroupRequest.newBuilder()
-                                    .setName("strict")
-                                    .setSettings(subjects(">"))
-                                    .build())),
-                Rejection.of(
-                    () ->
-                        admin(cluster)
-                            .seekGroup(SeekGroupRequest.newBuilder().setName("strict").build())),
-                Rejection.of(
-                    () ->
-                        admin(cluster)
-                            .seekGroup(
-                                SeekGroupRequest.newBuilder()
-                                    .setName("strict")
-                                    .setMessage(SubjectId.newBuilder().setSubject("other").setId(1))
-                                    .build()))))
-        .allSatisfy(
-            rejection ->
-                assertThat(rejection.toString())
-                    .startsWith("INVALID_ARGUMENT/GROUP_INVALID")
-                    .contains("; "));
+                Rejection.of(() ->
+                    Receiver.create(
+                        node, "g", subjects("a").setUnordered(true).setStopOnDeadLetter(true))),
+                Rejection.of(() ->
+                    admin(cluster)
+                        .updateGroup(
+                            UpdateGroupRequest.newBuilder()
+                                .setName("strict")
+                                .setSettings(subjects(">"))
+                                .build())),
+                Rejection.of(() ->
+                    admin(cluster)
+                        .seekGroup(SeekGroupRequest.newBuilder().setName("strict").build())),
+                Rejection.of(() ->
+                    admin(cluster)
+                        .seekGroup(
+                            SeekGroupRequest.newBuilder()
+                                .setName("strict")
+                                .setMessage(SubjectId.newBuilder().setSubject("other").setId(1))
+                                .build()))))
+        .allSatisfy(rejection ->
+            assertThat(rejection.toString())
+                .startsWith("INVALID_ARGUMENT/GROUP_INVALID")
+                .contains("; "));
     assertThat(receive.apply(Worker.newBuilder().setGroup("missing")).toString())
         .contains("GROUP_NOT_FOUND", "groups create");
     assertThat(receive.apply(Worker.newBuilder().setGroup("strict").setConcurrency(-1)).reason())
         .isEqualTo("WORKER_INVALID");
     assertThat(
-            Rejection.of(
-                    () ->
-                        node.broker(TIMEOUT)
-                            .settle(
-                                SettleRequest.newBuilder()
-                                    .setGroup("strict")
-                                    .addSettlements(Settlement.newBuilder().setAction(ACK))
-                                    .build()))
+            Rejection.of(() ->
+                    node.broker(TIMEOUT)
+                        .settle(
+                            SettleRequest.newBuilder()
+                                .setGroup("strict")
+                                .addSettlements(Settlement.newBuilder().setAction(ACK))
+                                .build()))
                 .reason())
         .isEqualTo("SETTLEMENT_INVALID");
   }

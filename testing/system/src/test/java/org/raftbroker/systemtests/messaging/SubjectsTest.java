@@ -66,10 +66,9 @@ class SubjectsTest {
     Awaitility.await()
         .atMost(TIMEOUT)
         .ignoreExceptions()
-        .untilAsserted(
-            () ->
-                assertThat(describe(cluster, crashed, subject).getSettings())
-                    .isEqualTo(description.getSettings()));
+        .untilAsserted(() ->
+            assertThat(describe(cluster, crashed, subject).getSettings())
+                .isEqualTo(description.getSettings()));
   }
 
   @Test
@@ -88,14 +87,13 @@ class SubjectsTest {
 
     Awaitility.await("every node has removed them and freed their space")
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              for (int n = 1; n <= cluster.size(); n++) {
-                SubjectDescription description = describe(cluster, n, subject);
-                assertThat(description.getFirstId()).isEqualTo(6);
-                assertThat(description.getStoredMessages()).isZero();
-              }
-            });
+        .untilAsserted(() -> {
+          for (int n = 1; n <= cluster.size(); n++) {
+            SubjectDescription description = describe(cluster, n, subject);
+            assertThat(description.getFirstId()).isEqualTo(6);
+            assertThat(description.getStoredMessages()).isZero();
+          }
+        });
     assertThat(publish(cluster, 3, subject, "m6")).isEqualTo(6);
   }
 
@@ -116,17 +114,15 @@ class SubjectsTest {
 
     Awaitility.await("a subject that stays busy loses its old messages")
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              publish(cluster, 1, subjects.get(0), "new");
-              return describe(cluster, 1, subjects.get(0)).getFirstId() > 3;
-            });
+        .until(() -> {
+          publish(cluster, 1, subjects.get(0), "new");
+          return describe(cluster, 1, subjects.get(0)).getFirstId() > 3;
+        });
     Awaitility.await("all subjects are empty")
         .atMost(TIMEOUT)
-        .until(
-            () ->
-                subjects.stream()
-                    .allMatch(subject -> describe(cluster, 1, subject).getMessages() == 0));
+        .until(() ->
+            subjects.stream()
+                .allMatch(subject -> describe(cluster, 1, subject).getMessages() == 0));
     admin(cluster, 1)
         .deleteRetention(
             DeleteRetentionRequest.newBuilder().setSubjects("subjects.swept.>").build());

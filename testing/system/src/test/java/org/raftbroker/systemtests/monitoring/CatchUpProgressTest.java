@@ -53,10 +53,9 @@ class CatchUpProgressTest {
 
       await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(browser.text("#catch-ups"))
-                      .containsPattern("n3 is catching up in shard 0: " + PROGRESS));
+          .untilAsserted(() ->
+              assertThat(browser.text("#catch-ups"))
+                  .containsPattern("n3 is catching up in shard 0: " + PROGRESS));
       assertThat(node.httpStatus("/readyz")).isEqualTo(503);
       assertThat(node.httpBody("/metrics"))
           .contains("broker_catch_up_snapshot{shard=\"0\"} 1.0")

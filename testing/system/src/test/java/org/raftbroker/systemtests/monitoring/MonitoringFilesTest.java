@@ -80,12 +80,11 @@ class MonitoringFilesTest {
     assertThat(recording.name()).matches(RECORD_NAME);
     assertThat(Yaml.read(RULE_TESTS).at("tests").items())
         .flatExtracting(test -> test.at("promql_expr_test").items())
-        .anySatisfy(
-            test -> {
-              assertThat(new Expression(test.at("expr").text()).matchedLabelsByMetric())
-                  .containsKey(recording.name());
-              assertThat(test.at("exp_samples").items()).isNotEmpty();
-            });
+        .anySatisfy(test -> {
+          assertThat(new Expression(test.at("expr").text()).matchedLabelsByMetric())
+              .containsKey(recording.name());
+          assertThat(test.at("exp_samples").items()).isNotEmpty();
+        });
   }
 
   @ParameterizedTest
@@ -105,13 +104,12 @@ class MonitoringFilesTest {
   private static Stream<String> metricsOf(String expression) {
     return new Expression(expression)
         .matchedLabelsByMetric().keySet().stream()
-            .flatMap(
-                name ->
-                    name.contains(":")
-                        ? records()
-                            .filter(rule -> rule.name().equals(name))
-                            .flatMap(rule -> metricsOf(rule.expression()))
-                        : Stream.of(name));
+            .flatMap(name ->
+                name.contains(":")
+                    ? records()
+                        .filter(rule -> rule.name().equals(name))
+                        .flatMap(rule -> metricsOf(rule.expression()))
+                    : Stream.of(name));
   }
 
   @Test
@@ -141,11 +139,10 @@ class MonitoringFilesTest {
   @MethodSource("dashboards")
   void panelsHaveDescriptionsAndUseTheSelectedDataSource(Dashboard dashboard) {
     assertThat(dashboard.variables())
-        .anySatisfy(
-            variable -> {
-              assertThat(variable.at("name").text()).isEqualTo("datasource");
-              assertThat(variable.at("query").text()).isEqualTo("prometheus");
-            });
+        .anySatisfy(variable -> {
+          assertThat(variable.at("name").text()).isEqualTo("datasource");
+          assertThat(variable.at("query").text()).isEqualTo("prometheus");
+        });
     Set<String> alerts = alerts().map(Rule::name).collect(Collectors.toSet());
     Set<Integer> ids = new HashSet<>();
     for (Dashboard.Panel panel : dashboard.panels()) {
@@ -164,9 +161,8 @@ class MonitoringFilesTest {
           .isNotEmpty();
       assertThat(panel.expressions()).as(panel.title()).isNotEmpty().doesNotContain("");
       assertThat(panel.json().at("targets").items())
-          .allSatisfy(
-              target ->
-                  assertThat(target.at("datasource").at("uid").text()).isEqualTo("${datasource}"));
+          .allSatisfy(target ->
+              assertThat(target.at("datasource").at("uid").text()).isEqualTo("${datasource}"));
     }
   }
 

@@ -137,12 +137,11 @@ final class Prometheus implements AutoCloseable {
   /** Returns the pending and the firing alerts. */
   Stream<Alert> alerts() {
     return get("alerts").at("alerts").items().stream()
-        .map(
-            alert ->
-                new Alert(
-                    alert.at("labels").at("alertname").text(),
-                    alert.at("labels").at("namespace").text(),
-                    alert.at("state").text().equals("firing")));
+        .map(alert ->
+            new Alert(
+                alert.at("labels").at("alertname").text(),
+                alert.at("labels").at("namespace").text(),
+                alert.at("state").text().equals("firing")));
   }
 
   record Alert(String name, String namespace, boolean fires) {}

@@ -110,51 +110,44 @@ class PrometheusTest {
           .untilAsserted(() -> assertThat(prometheus.healthByTarget()).isEqualTo(up));
       Awaitility.await("every rule was evaluated")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                assertThat(prometheus.healthByRule().keySet())
-                    .isEqualTo(Rule.all().stream().map(Rule::name).collect(Collectors.toSet()));
-                assertThat(prometheus.healthByRule().values()).containsOnly("ok");
-              });
+          .untilAsserted(() -> {
+            assertThat(prometheus.healthByRule().keySet())
+                .isEqualTo(Rule.all().stream().map(Rule::name).collect(Collectors.toSet()));
+            assertThat(prometheus.healthByRule().values()).containsOnly("ok");
+          });
       Awaitility.await("every panel and recording has a value")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                useAllNodes(cluster);
-                assertThat(withoutValues(prometheus)).isEmpty();
-              });
+          .untilAsserted(() -> {
+            useAllNodes(cluster);
+            assertThat(withoutValues(prometheus)).isEmpty();
+          });
       // Poll, because recording rules produce values only at their next evaluation.
       Awaitility.await("all metrics and labels in use exist")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(unknownNames(prometheus.labelsByMetric()))
-                      .allMatch(name -> name.startsWith("envoy_")));
+          .untilAsserted(() ->
+              assertThat(unknownNames(prometheus.labelsByMetric()))
+                  .allMatch(name -> name.startsWith("envoy_")));
       assertThat(prometheus.alertsOf(PAGING_ALERTS)).as("pages of a healthy cluster").isEmpty();
 
       Awaitility.await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(firing(prometheus))
-                      .noneMatch(alert -> alert.startsWith("RaftBrokerNodeDown")));
+          .untilAsserted(() ->
+              assertThat(firing(prometheus))
+                  .noneMatch(alert -> alert.startsWith("RaftBrokerNodeDown")));
       cluster.node(3).kill();
       Awaitility.await("a dead node is noticed by Prometheus, and by the others")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                assertThat(firing(prometheus)).contains("RaftBrokerNodeDown production");
-                assertThat(firing(prometheus))
-                    .doesNotContain("RaftBrokerShardWithoutLeader production");
-              });
+          .untilAsserted(() -> {
+            assertThat(firing(prometheus)).contains("RaftBrokerNodeDown production");
+            assertThat(firing(prometheus))
+                .doesNotContain("RaftBrokerShardWithoutLeader production");
+          });
 
       cluster.node(2).kill();
       Awaitility.await("shards without a majority are noticed")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(firing(prometheus))
-                      .contains("RaftBrokerShardWithoutLeader production"));
+          .untilAsserted(() ->
+              assertThat(firing(prometheus)).contains("RaftBrokerShardWithoutLeader production"));
       // Neither cluster has a backup, and both use this machine's disk.
       assertThat(firing(prometheus))
           .filteredOn(alert -> !alert.matches("RaftBroker(Backup|Disk).*"))
@@ -203,34 +196,30 @@ class PrometheusTest {
         Stream.concat(
             Rule.all().stream().map(Rule::expression),
             Dashboard.all().stream()
-                .flatMap(
-                    dashboard ->
-                        Stream.concat(
-                            dashboard.panels().stream()
-                                .flatMap(panel -> panel.expressions().stream()),
-                            dashboard.variableExpressions().stream())));
+                .flatMap(dashboard ->
+                    Stream.concat(
+                        dashboard.panels().stream().flatMap(panel -> panel.expressions().stream()),
+                        dashboard.variableExpressions().stream())));
     SortedSet<String> unknown = new TreeSet<>();
-    all.forEach(
-        text -> {
-          Expression expression = new Expression(text);
-          SortedSet<String> labels = new TreeSet<>();
-          expression
-              .matchedLabelsByMetric()
-              .forEach(
-                  (metric, matched) -> {
-                    SortedSet<String> present = known.getOrDefault(metric, new TreeSet<>());
-                    labels.addAll(present);
-                    if (present.isEmpty()) {
-                      unknown.add(metric);
-                    }
-                    matched.stream()
-                        .filter(label -> !present.contains(label))
-                        .forEach(label -> unknown.add(metric + "{" + label + "}"));
-                  });
-          expression.groupingLabels().stream()
-              .filter(label -> !labels.contains(label))
-              .forEach(label -> unknown.add(label + " of " + text));
-        });
+    all.forEach(text -> {
+      Expression expression = new Expression(text);
+      SortedSet<String> labels = new TreeSet<>();
+      expression
+          .matchedLabelsByMetric()
+          .forEach((metric, matched) -> {
+            SortedSet<String> present = known.getOrDefault(metric, new TreeSet<>());
+            labels.addAll(present);
+            if (present.isEmpty()) {
+              unknown.add(metric);
+            }
+            matched.stream()
+                .filter(label -> !present.contains(label))
+                .forEach(label -> unknown.add(metric + "{" + label + "}"));
+          });
+      expression.groupingLabels().stream()
+          .filter(label -> !labels.contains(label))
+          .forEach(label -> unknown.add(label + " of " + text));
+    });
     return unknown;
   }
 

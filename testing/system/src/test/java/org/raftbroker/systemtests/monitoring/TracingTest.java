@@ -162,15 +162,12 @@ class TracingTest {
   private void await(String traceId, String name, String node) {
     Awaitility.await(name + " from " + node)
         .atMost(TIMEOUT)
-        .until(
-            () ->
-                received.stream()
-                    .anyMatch(
-                        request ->
-                            request.contains(bytes(traceId))
-                                && request.contains(name)
-                                && request.contains(
-                                    "service.instance.id\u0012\u0004\n\u0002" + node)));
+        .until(() ->
+            received.stream()
+                .anyMatch(request ->
+                    request.contains(bytes(traceId))
+                        && request.contains(name)
+                        && request.contains("service.instance.id\u0012\u0004\n\u0002" + node)));
   }
 
   /** Returns the encoded name field of a span. */

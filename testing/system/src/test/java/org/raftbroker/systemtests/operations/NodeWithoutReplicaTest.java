@@ -216,16 +216,14 @@ class NodeWithoutReplicaTest {
         .isEqualTo("MESSAGE_REMOVED");
     Awaitility.await("the limit is known there")
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(Rejection.of(() -> outside.publish("admin.orders", "too long")).reason())
-                    .isEqualTo("BODY_TOO_LARGE"));
+        .untilAsserted(() ->
+            assertThat(Rejection.of(() -> outside.publish("admin.orders", "too long")).reason())
+                .isEqualTo("BODY_TOO_LARGE"));
     admin.deleteSubject(DeleteSubjectRequest.newBuilder().setSubject("admin.orders").build());
     assertThat(
-            Rejection.of(
-                    () ->
-                        admin.describeSubject(
-                            DescribeSubjectRequest.newBuilder().setSubject("admin.orders").build()))
+            Rejection.of(() ->
+                    admin.describeSubject(
+                        DescribeSubjectRequest.newBuilder().setSubject("admin.orders").build()))
                 .reason())
         .isEqualTo("SUBJECT_NOT_FOUND");
   }
@@ -266,9 +264,8 @@ class NodeWithoutReplicaTest {
 
     for (int i = 0; i < 3; i++) {
       assertThat(
-              Rejection.of(
-                  () ->
-                      outside.broker(Duration.ofSeconds(9)).publish(message("majority", "lost?"))))
+              Rejection.of(() ->
+                  outside.broker(Duration.ofSeconds(9)).publish(message("majority", "lost?"))))
           .returns(Status.Code.UNAVAILABLE, Rejection::code)
           .returns("NO_QUORUM", Rejection::reason);
     }

@@ -249,11 +249,10 @@ class RollingUpgradeTest {
     await()
         .atMost(TIMEOUT)
         .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
-        .until(
-            () -> {
-              client.publish(subject, FILLER).join();
-              return cluster.node(leader).firstLogIndex(shard) > missed;
-            });
+        .until(() -> {
+          client.publish(subject, FILLER).join();
+          return cluster.node(leader).firstLogIndex(shard) > missed;
+        });
   }
 
   private String subjectIn(int shard, String prefix) {

@@ -39,50 +39,43 @@ class SerfTest {
 
       Awaitility.await("all brokers see each other")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                for (int n = 1; n <= 3; n++) {
-                  assertThat(states(cluster, n))
-                      .isEqualTo(Map.of("n1", "UP", "n2", "UP", "n3", "UP"));
-                }
-              });
+          .untilAsserted(() -> {
+            for (int n = 1; n <= 3; n++) {
+              assertThat(states(cluster, n)).isEqualTo(Map.of("n1", "UP", "n2", "UP", "n3", "UP"));
+            }
+          });
       Awaitility.await("serf members lists the brokers")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () -> {
-                for (int n = 1; n <= 3; n++) {
-                  BrokerProcess broker = cluster.node(n);
-                  assertThat(agents.members(1).lines())
-                      .anySatisfy(
-                          line ->
-                              assertThat(line)
-                                  .contains("alive")
-                                  .contains("cluster=systemtests")
-                                  .contains("id=" + broker.id())
-                                  .contains("grpc=127.0.0.1:" + broker.place().grpcPort())
-                                  .contains("raft=127.0.0.1:" + broker.place().raftPort())
-                                  .contains("http=127.0.0.1:" + broker.place().httpPort()));
-                }
-              });
+          .untilAsserted(() -> {
+            for (int n = 1; n <= 3; n++) {
+              BrokerProcess broker = cluster.node(n);
+              assertThat(agents.members(1).lines())
+                  .anySatisfy(line ->
+                      assertThat(line)
+                          .contains("alive")
+                          .contains("cluster=systemtests")
+                          .contains("id=" + broker.id())
+                          .contains("grpc=127.0.0.1:" + broker.place().grpcPort())
+                          .contains("raft=127.0.0.1:" + broker.place().raftPort())
+                          .contains("http=127.0.0.1:" + broker.place().httpPort()));
+            }
+          });
 
       agents.leave(2);
       agents.kill(3);
 
       Awaitility.await("one agent has left, and one has failed")
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(agents.members(1))
-                      .containsPattern("machine2 .* left")
-                      .containsPattern("machine3 .* failed"));
+          .untilAsserted(() ->
+              assertThat(agents.members(1))
+                  .containsPattern("machine2 .* left")
+                  .containsPattern("machine3 .* failed"));
       // Regression test: the broker of an agent that left was removed, and deleted its replicas.
       Awaitility.await("the brokers stay up")
           .during(Duration.ofSeconds(10))
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(states(cluster, 1))
-                      .isEqualTo(Map.of("n1", "UP", "n2", "UP", "n3", "UP")));
+          .untilAsserted(() ->
+              assertThat(states(cluster, 1)).isEqualTo(Map.of("n1", "UP", "n2", "UP", "n3", "UP")));
       cluster.awaitSpreadOver(3);
       assertThat(cluster.node(2).log()).doesNotContain("replica deleted");
       // The brokers of the stopped agents are still running, and keep their last member list.

@@ -66,10 +66,8 @@ class ZoneFailureTest {
     Awaitility.await("every shard accepts publishes")
         .atMost(MAX_STALL)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () ->
-                IntStream.range(0, 8)
-                    .allMatch(i -> cluster.client(5).publish("probe." + i, "") > 0));
+        .until(() ->
+            IntStream.range(0, 8).allMatch(i -> cluster.client(5).publish("probe." + i, "") > 0));
     load.awaitAcknowledged(100, TIMEOUT);
     IntStream.of(nodes).forEach(n -> cluster.node(n).start());
     IntStream.of(nodes).forEach(n -> cluster.node(n).awaitReady(LocalCluster.START_TIMEOUT));

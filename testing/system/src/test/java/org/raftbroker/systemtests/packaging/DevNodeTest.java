@@ -160,10 +160,9 @@ class DevNodeTest {
   private void awaitDirectories(int count) {
     await()
         .atMost(Duration.ofMinutes(2))
-        .until(
-            () ->
-                directory.toFile().list((parent, name) -> name.startsWith("raftbroker-dev")).length
-                    == count);
+        .until(() ->
+            directory.toFile().list((parent, name) -> name.startsWith("raftbroker-dev")).length
+                == count);
   }
 
   /** Waits until the node is ready, and returns the brokerctl command prefix for it. */

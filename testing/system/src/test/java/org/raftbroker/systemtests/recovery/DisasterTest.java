@@ -29,13 +29,11 @@ class DisasterTest {
 
   static Stream<Arguments> combinations() {
     return Stream.of("embedded", "databases")
-        .flatMap(
-            storage ->
-                Stream.of(3, 6)
-                    .flatMap(
-                        nodes ->
-                            Stream.of("quorum-lost", "disks-lost", "mistaken-purge")
-                                .map(disaster -> arguments(storage, nodes, disaster))))
+        .flatMap(storage ->
+            Stream.of(3, 6)
+                .flatMap(nodes ->
+                    Stream.of("quorum-lost", "disks-lost", "mistaken-purge")
+                        .map(disaster -> arguments(storage, nodes, disaster))))
         .filter(
             cell -> System.getenv("ALL_DISASTERS") != null || SAMPLE.contains(List.of(cell.get())));
   }

@@ -60,11 +60,10 @@ final class SeaweedFs implements AutoCloseable {
     Awaitility.await("SeaweedFS serves")
         .atMost(Duration.ofMinutes(2))
         .ignoreExceptionsInstanceOf(IOException.class)
-        .until(
-            () -> {
-              server.requireRunning();
-              return put(5, "/buckets/" + BUCKET + "/ready") == 201 && put(7, "/" + BUCKET) == 403;
-            });
+        .until(() -> {
+          server.requireRunning();
+          return put(5, "/buckets/" + BUCKET + "/ready") == 201 && put(7, "/" + BUCKET) == 403;
+        });
   }
 
   private int put(int port, String path) throws IOException, InterruptedException {

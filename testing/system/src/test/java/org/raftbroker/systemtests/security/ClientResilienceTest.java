@@ -183,10 +183,9 @@ class ClientResilienceTest {
         () -> {
           sent.incrementAndGet();
           clients.forEach(client -> client.send("track", served, sent, 0));
-          clients.forEach(
-              client ->
-                  assertThat(client.await("tracked " + served, sent.get()))
-                      .allMatch(result -> result.endsWith(" stored")));
+          clients.forEach(client ->
+              assertThat(client.await("tracked " + served, sent.get()))
+                  .allMatch(result -> result.endsWith(" stored")));
         };
     publish.run();
     cluster.nodes.node(failing).pause();
@@ -195,22 +194,17 @@ class ClientResilienceTest {
     await("the rejection, and the time in which a switch would fail")
         .during(Duration.ofSeconds(6))
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              publish.run();
-              return clients.stream()
-                  .allMatch(
-                      client ->
-                          client
-                              .printed("event PublishStream " + viaProxy())
-                              .contains("0 false false"));
-            });
+        .until(() -> {
+          publish.run();
+          return clients.stream()
+              .allMatch(client ->
+                  client.printed("event PublishStream " + viaProxy()).contains("0 false false"));
+        });
 
     assertThat(clients)
-        .allSatisfy(
-            client ->
-                assertThat(client.printed("event PublishStream " + cluster.address(failing)))
-                    .isEmpty());
+        .allSatisfy(client ->
+            assertThat(client.printed("event PublishStream " + cluster.address(failing)))
+                .isEmpty());
   }
 
   /**
@@ -334,10 +328,9 @@ class ClientResilienceTest {
   private static void awaitOutcome(
       List<ClientDriver> clients, String subject, int tag, String outcome) {
     assertThat(clients)
-        .allSatisfy(
-            client ->
-                assertThat(client.await("tracked " + subject + " " + tag, 1).get(0))
-                    .startsWith(outcome));
+        .allSatisfy(client ->
+            assertThat(client.await("tracked " + subject + " " + tag, 1).get(0))
+                .startsWith(outcome));
   }
 
   private List<Integer> storedTags(String subject) throws InterruptedException {

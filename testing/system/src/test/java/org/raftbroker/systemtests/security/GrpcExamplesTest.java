@@ -243,14 +243,10 @@ class GrpcExamplesTest {
     int lines = 2 * rounds.get();
     await()
         .atMost(SecuredCluster.TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(publishers)
-                    .allSatisfy(
-                        each ->
-                            assertThat(each.lines().size())
-                                .as("%s", each)
-                                .isGreaterThanOrEqualTo(lines)));
+        .untilAsserted(() ->
+            assertThat(publishers)
+                .allSatisfy(each ->
+                    assertThat(each.lines().size()).as("%s", each).isGreaterThanOrEqualTo(lines)));
   }
 
   private void checkOutput() {

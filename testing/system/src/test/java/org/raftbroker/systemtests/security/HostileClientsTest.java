@@ -340,14 +340,13 @@ class HostileClientsTest {
         "silent connections",
         new HostileClient(tls, "", 5000),
         5,
-        ramped(
-            (client, round) -> {
-              client.plaintext(pick(grpc, round / 4000), "");
-              client.plaintext(
-                  pick(http, round / 1000),
-                  "POST /healthz HTTP/1.1\r\nContent-Length: 9\r\n"
-                      + (round % 9 == 0 ? "a:\r\n".repeat(4000) : "\r\n"));
-            }));
+        ramped((client, round) -> {
+          client.plaintext(pick(grpc, round / 4000), "");
+          client.plaintext(
+              pick(http, round / 1000),
+              "POST /healthz HTTP/1.1\r\nContent-Length: 9\r\n"
+                  + (round % 9 == 0 ? "a:\r\n".repeat(4000) : "\r\n"));
+        }));
   }
 
   /** Returns a factor that grows exponentially from 0.003 to 1 during the ramp-up. */

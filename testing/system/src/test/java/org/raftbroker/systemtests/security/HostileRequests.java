@@ -39,15 +39,14 @@ final class HostileRequests {
    * Returns requests that are valid where possible, and ask for as much work as the limits allow.
    */
   static List<Attack> expensive() {
-    return attacks(
-        type ->
-            Stream.of(
-                    plausible(type, 10_000, 1, 0, LARGE_SUBJECT),
-                    plausible(type, 1, 4_000_000, 0, TENANT + ".0"),
-                    plausible(type, 20, 0, 4_000, TENANT + ".1"),
-                    plausible(type, 10_000, 0, 0, TENANT + ".>"))
-                .distinct()
-                .map(Message::toByteString));
+    return attacks(type ->
+        Stream.of(
+                plausible(type, 10_000, 1, 0, LARGE_SUBJECT),
+                plausible(type, 1, 4_000_000, 0, TENANT + ".0"),
+                plausible(type, 20, 0, 4_000, TENANT + ".1"),
+                plausible(type, 10_000, 0, 0, TENANT + ".>"))
+            .distinct()
+            .map(Message::toByteString));
   }
 
   /** Returns requests that expand to as many objects or bytes as possible. */
@@ -64,18 +63,15 @@ final class HostileRequests {
             HealthGrpc.getServiceDescriptor(),
             ServerReflectionGrpc.getServiceDescriptor())
         .flatMap(service -> service.getMethods().stream())
-        .map(
-            method ->
-                new Attack(
-                    method.getFullMethodName(),
-                    !method.getType().clientSendsOneMessage(),
-                    requests
-                        .apply(requestType(method))
-                        .map(
-                            request ->
-                                compressedByHash.computeIfAbsent(
-                                    request.hashCode(), hash -> gzip(request)))
-                        .toList()))
+        .map(method ->
+            new Attack(
+                method.getFullMethodName(),
+                !method.getType().clientSendsOneMessage(),
+                requests
+                    .apply(requestType(method))
+                    .map(request ->
+                        compressedByHash.computeIfAbsent(request.hashCode(), hash -> gzip(request)))
+                    .toList()))
         .toList();
   }
 

@@ -87,12 +87,11 @@ final class KubernetesApi implements AutoCloseable {
     Awaitility.await("the API server is ready")
         .atMost(LocalCluster.START_TIMEOUT)
         .ignoreExceptionsInstanceOf(IOException.class)
-        .until(
-            () -> {
-              programs.forEach(Program::requireRunning);
-              return send("GET", "/readyz", "").equals("ok")
-                  && send("GET", "/api/v1/namespaces/default", "").contains("Active");
-            });
+        .until(() -> {
+          programs.forEach(Program::requireRunning);
+          return send("GET", "/readyz", "").equals("ok")
+              && send("GET", "/api/v1/namespaces/default", "").contains("Active");
+        });
     Files.writeString(directory.resolve("token"), token("broker", ISSUER));
   }
 

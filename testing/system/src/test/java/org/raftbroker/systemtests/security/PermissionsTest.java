@@ -174,12 +174,11 @@ class PermissionsTest {
             other.admin(TIMEOUT).listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
         .isEmpty();
     assertThat(
-            Rejection.of(
-                    () ->
-                        other
-                            .broker(TIMEOUT)
-                            .subscribe(SubscribeRequest.newBuilder().setSubject("*.a").build())
-                            .next())
+            Rejection.of(() ->
+                    other
+                        .broker(TIMEOUT)
+                        .subscribe(SubscribeRequest.newBuilder().setSubject("*.a").build())
+                        .next())
                 .reason())
         .as("a pattern that is wider than the permission")
         .isEqualTo("NOT_PERMITTED");
@@ -222,13 +221,12 @@ class PermissionsTest {
     } else if (request instanceof DeleteRetentionRequest.Builder delete) {
       delete.setSubjects("payroll");
     }
-    return Rejection.of(
-        () ->
-            ClientCalls.blockingUnaryCall(
-                client.channel(),
-                method,
-                CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
-                method.parseRequest(request.build().toByteString().newInput())));
+    return Rejection.of(() ->
+        ClientCalls.blockingUnaryCall(
+            client.channel(),
+            method,
+            CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
+            method.parseRequest(request.build().toByteString().newInput())));
   }
 
   @Test

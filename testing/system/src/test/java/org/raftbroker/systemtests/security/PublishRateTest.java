@@ -154,11 +154,10 @@ class PublishRateTest {
     Awaitility.await()
         .pollInterval(Duration.ofSeconds(2))
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              quietCalls.forEach(Runnable::run);
-              return running.values().stream().allMatch(Future::isDone);
-            });
+        .until(() -> {
+          quietCalls.forEach(Runnable::run);
+          return running.values().stream().allMatch(Future::isDone);
+        });
 
     Map<String, Double> rates = new TreeMap<>();
     running.forEach(
@@ -199,11 +198,10 @@ class PublishRateTest {
             SubscribeRequest.newBuilder().setSubject("quiet.a").build());
     try (inbox) {
       assertThat(cluster.nodes.clients())
-          .flatMap(
-              node ->
-                  node.admin(TIMEOUT)
-                      .listSubscriptions(ListSubscriptionsRequest.getDefaultInstance())
-                      .getSubscriptionsList())
+          .flatMap(node ->
+              node.admin(TIMEOUT)
+                  .listSubscriptions(ListSubscriptionsRequest.getDefaultInstance())
+                  .getSubscriptionsList())
           .map(subscription -> subscription.getClient())
           .singleElement()
           .asString()
@@ -272,13 +270,12 @@ class PublishRateTest {
     List<Callable<Boolean>> connections = new ArrayList<>();
     for (int i = 0; i < 4; i++) {
       Callable<Integer> call = method.equals("json") ? jsonCall(app) : grpcCall(method, app);
-      connections.add(
-          () -> {
-            while (millis.size() < MESSAGES) {
-              millis.addAll(Collections.nCopies(call.call(), System.currentTimeMillis()));
-            }
-            return true;
-          });
+      connections.add(() -> {
+        while (millis.size() < MESSAGES) {
+          millis.addAll(Collections.nCopies(call.call(), System.currentTimeMillis()));
+        }
+        return true;
+      });
     }
     return () -> {
       for (Future<Boolean> connection : threads.invokeAll(connections)) {

@@ -231,9 +231,8 @@ final class SecuredCluster implements AutoCloseable {
   NodeClient client(String address, @Nullable X509Bundle own, Map<String, String> headers)
       throws Exception {
     Metadata metadata = new Metadata();
-    headers.forEach(
-        (name, value) ->
-            metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
+    headers.forEach((name, value) ->
+        metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
     NodeClient client =
         NodeClient.over(
             address,

@@ -100,12 +100,11 @@ class SecuredPortsTest {
     node.start();
     Awaitility.await("n2 leads a shard")
         .atMost(LocalCluster.START_TIMEOUT)
-        .until(
-            () -> {
-              cluster.nodes.client(2).reconnectNow();
-              return cluster.nodes.replicas(2).stream()
-                  .anyMatch(replica -> replica.getRole() == Replica.Role.LEADER);
-            });
+        .until(() -> {
+          cluster.nodes.client(2).reconnectNow();
+          return cluster.nodes.replicas(2).stream()
+              .anyMatch(replica -> replica.getRole() == Replica.Role.LEADER);
+        });
 
     assertThat(node.log().substring(logged))
         .contains("warm-up ended rounds=250/250")
@@ -189,12 +188,11 @@ class SecuredPortsTest {
                     AdminGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
-        .allMatch(
-            method ->
-                outcome(outsider, method)
-                    == (method == HealthGrpc.getWatchMethod()
-                        ? Status.Code.UNIMPLEMENTED
-                        : Status.Code.UNAUTHENTICATED));
+        .allMatch(method ->
+            outcome(outsider, method)
+                == (method == HealthGrpc.getWatchMethod()
+                    ? Status.Code.UNIMPLEMENTED
+                    : Status.Code.UNAUTHENTICATED));
     assertThat(
             Stream.of(PeerGrpc.getServiceDescriptor(), ClusterGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
@@ -488,10 +486,9 @@ class SecuredPortsTest {
       Awaitility.await()
           .atMost(TIMEOUT)
           .ignoreExceptionsInstanceOf(IOException.class)
-          .untilAsserted(
-              () ->
-                  assertThat(cluster.get(cluster.https(1) + "/metrics", key).body())
-                      .contains("broker_shard_leader_known{shard=\"0\"} 0"));
+          .untilAsserted(() ->
+              assertThat(cluster.get(cluster.https(1) + "/metrics", key).body())
+                  .contains("broker_shard_leader_known{shard=\"0\"} 0"));
       assertThat(cluster.get(cluster.https(1) + "/metrics", "rbk_unknown").statusCode())
           .isEqualTo(503);
     } finally {
@@ -510,13 +507,12 @@ class SecuredPortsTest {
     Awaitility.await()
         .atMost(LocalCluster.START_TIMEOUT)
         .pollInterval(Duration.ofMillis(20))
-        .until(
-            () -> {
-              thief.reconnectNow();
-              Status.Code code = outcome(thief, BrokerGrpc.getFetchMethod());
-              assertThat(code).isIn(Status.Code.UNAVAILABLE, Status.Code.UNAUTHENTICATED);
-              return code == Status.Code.UNAUTHENTICATED;
-            });
+        .until(() -> {
+          thief.reconnectNow();
+          Status.Code code = outcome(thief, BrokerGrpc.getFetchMethod());
+          assertThat(code).isIn(Status.Code.UNAVAILABLE, Status.Code.UNAUTHENTICATED);
+          return code == Status.Code.UNAUTHENTICATED;
+        });
     cluster.nodes.awaitAllReplicas();
     cluster.nodes.awaitSpreadOver(3);
   }

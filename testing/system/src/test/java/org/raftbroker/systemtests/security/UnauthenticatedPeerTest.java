@@ -45,11 +45,10 @@ class UnauthenticatedPeerTest {
     for (int n = 1; n <= cluster.size(); n++) {
       assertThat(cluster.describe(n).getReplicasList())
           .hasSize(cluster.shards())
-          .allSatisfy(
-              replica -> {
-                assertThat(replica.getProblem()).isEmpty();
-                assertThat(replica.getTerm()).isLessThan(1_000);
-              });
+          .allSatisfy(replica -> {
+            assertThat(replica.getProblem()).isEmpty();
+            assertThat(replica.getTerm()).isLessThan(1_000);
+          });
       assertThat(cluster.client(n).publish("stranger", "after")).isPositive();
     }
   }

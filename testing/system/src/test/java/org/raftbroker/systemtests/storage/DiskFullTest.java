@@ -99,11 +99,10 @@ class DiskFullTest {
     // recover.
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              disks.fill(full, 30 * MIB);
-              return cluster.node(full).readiness().contains("disk is nearly full");
-            });
+        .until(() -> {
+          disks.fill(full, 30 * MIB);
+          return cluster.node(full).readiness().contains("disk is nearly full");
+        });
     assertThat(cluster.leaderOf(0)).isNotEqualTo(full);
     publishLarge(other, 30);
     assertThat(disks.freeBytes(full)).as("it is sent nothing more").isGreaterThan(5L * MIB);
@@ -158,11 +157,10 @@ class DiskFullTest {
     await("the log has given way to the disk's reserve")
         .atMost(TIMEOUT)
         .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
-        .until(
-            () -> {
-              cluster.client(leader).publish("compressible", "x".repeat(MIB));
-              return cluster.node(leader).firstLogIndex(0) > missed;
-            });
+        .until(() -> {
+          cluster.client(leader).publish("compressible", "x".repeat(MIB));
+          return cluster.node(leader).firstLogIndex(0) > missed;
+        });
 
     cluster.restart(follower);
 
@@ -186,10 +184,9 @@ class DiskFullTest {
     await()
         .atMost(TIMEOUT)
         .ignoreException(StatusRuntimeException.class)
-        .until(
-            () ->
-                cluster.replicas(3).stream()
-                    .anyMatch(replica -> replica.getCatchUp().getReceivedBytes() > 14 * MIB));
+        .until(() ->
+            cluster.replicas(3).stream()
+                .anyMatch(replica -> replica.getCatchUp().getReceivedBytes() > 14 * MIB));
     node.kill();
     disks.fill(3, 90 * MIB);
 

@@ -112,26 +112,24 @@ class SharedStorageTest {
     update(nodes.client(2), subject, SubjectSettings.newBuilder().setMaxMessages(2_000));
     Awaitility.await("the catalog has the settings, and the archive only the newest messages")
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              assertThat(databases().catalogRow(subject))
-                  .containsEntry("first_id", 8_001L)
-                  .containsEntry("max_messages", 2_000L);
+        .untilAsserted(() -> {
+          assertThat(databases().catalogRow(subject))
+              .containsEntry("first_id", 8_001L)
+              .containsEntry("max_messages", 2_000L);
 
-              assertThat(rowsInCassandra(subject, 10_000)).isEqualTo(2_000);
-            });
+          assertThat(rowsInCassandra(subject, 10_000)).isEqualTo(2_000);
+        });
 
     update(nodes.client(3), subject, SubjectSettings.newBuilder().setMaxAgeSeconds(1));
     Awaitility.await("the archive has no old messages")
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              assertThat(databases().catalogRow(subject))
-                  .containsEntry("first_id", 10_001L)
-                  .containsEntry("max_messages", 2_000L)
-                  .containsEntry("max_age_seconds", 1);
-              assertThat(rowsInCassandra(subject, 10_000)).isZero();
-            });
+        .untilAsserted(() -> {
+          assertThat(databases().catalogRow(subject))
+              .containsEntry("first_id", 10_001L)
+              .containsEntry("max_messages", 2_000L)
+              .containsEntry("max_age_seconds", 1);
+          assertThat(rowsInCassandra(subject, 10_000)).isZero();
+        });
   }
 
   @Test
@@ -203,10 +201,9 @@ class SharedStorageTest {
       assertThat(Shell.succeeds(brokerctl(cluster(), "verify ledger"))).isFalse();
       Awaitility.await()
           .atMost(TIMEOUT)
-          .until(
-              () ->
-                  Shell.succeeds(
-                      "grep -qE 'ledger +2 +3' <(" + brokerctl(cluster(), "storage check") + ")"));
+          .until(() ->
+              Shell.succeeds(
+                  "grep -qE 'ledger +2 +3' <(" + brokerctl(cluster(), "storage check") + ")"));
       assertThat(Shell.succeeds(brokerctl(cluster(), "cluster --check"))).isFalse();
 
       assertThat(Shell.run(brokerctl(cluster(), "storage skip-lost --yes")))
@@ -392,17 +389,15 @@ class SharedStorageTest {
   private static void awaitAllArchived(LocalCluster nodes) {
     Awaitility.await("everything is archived")
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              long left = 0;
-              for (int n = 1; n <= nodes.size(); n++) {
-                for (int shard = 0; shard < nodes.shards(); shard++) {
-                  left +=
-                      nodes.replica(n, shard).map(Replica::getArchiveBacklogMessages).orElse(1L);
-                }
-              }
-              return left == 0;
-            });
+        .until(() -> {
+          long left = 0;
+          for (int n = 1; n <= nodes.size(); n++) {
+            for (int shard = 0; shard < nodes.shards(); shard++) {
+              left += nodes.replica(n, shard).map(Replica::getArchiveBacklogMessages).orElse(1L);
+            }
+          }
+          return left == 0;
+        });
   }
 
   /** Counts the shards that have archived data. */

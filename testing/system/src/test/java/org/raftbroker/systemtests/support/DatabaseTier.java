@@ -36,18 +36,18 @@ public record DatabaseTier(TestServer postgres, TestServer cassandra) implements
   /** Returns node settings that archive and evict every message immediately. */
   public String settings() {
     return """
-        archive:
-          enabled: true
-          interval: 50ms
-          localRetention: 0s
-        cassandra:
-          contactPoints: 127.0.0.1:%d
-          replicationFactor: 1
-        postgres:
-          url: %s
-          username: raftbroker
-          password: raftbroker
-        """
+    archive:
+      enabled: true
+      interval: 50ms
+      localRetention: 0s
+    cassandra:
+      contactPoints: 127.0.0.1:%d
+      replicationFactor: 1
+    postgres:
+      url: %s
+      username: raftbroker
+      password: raftbroker
+    """
         .formatted(cassandra.port(), jdbcUrl());
   }
 
@@ -94,12 +94,10 @@ public record DatabaseTier(TestServer postgres, TestServer cassandra) implements
     var request = DescribeSubjectRequest.newBuilder().setSubject(subject).build();
     Awaitility.await("no node has a message of " + subject)
         .atMost(TIMEOUT)
-        .until(
-            () ->
-                nodes.clients().stream()
-                    .allMatch(
-                        node ->
-                            node.admin(TIMEOUT).describeSubject(request).getStoredMessages() == 0));
+        .until(() ->
+            nodes.clients().stream()
+                .allMatch(
+                    node -> node.admin(TIMEOUT).describeSubject(request).getStoredMessages() == 0));
   }
 
   @Override

@@ -55,12 +55,11 @@ public final class FixedPorts {
         .atMost(Duration.ofMinutes(1))
         .pollInterval(Duration.ofMillis(500))
         .ignoreExceptionsInstanceOf(IOException.class)
-        .untilAsserted(
-            () -> {
-              for (int node = 1; node <= 3; node++) {
-                assertThat(unarchived(node)).as("node %s", node).containsOnly(0.0);
-              }
-            });
+        .untilAsserted(() -> {
+          for (int node = 1; node <= 3; node++) {
+            assertThat(unarchived(node)).as("node %s", node).containsOnly(0.0);
+          }
+        });
   }
 
   private static List<Double> unarchived(int node) throws IOException {
