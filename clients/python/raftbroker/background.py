@@ -1,8 +1,6 @@
 """The event loop thread shared by all blocking clients. A single loop is used because gRPC wakes every loop for every
 event."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import gc

@@ -1,7 +1,5 @@
 """Tracks a worker's batches from arrival until their last settlement is confirmed."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable

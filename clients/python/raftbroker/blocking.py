@@ -1,7 +1,5 @@
 """The client for programs without asyncio. It runs the asyncio client on one background thread."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import logging

@@ -1,7 +1,5 @@
 """Calls with failover to the next node."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import AsyncGenerator, Sequence

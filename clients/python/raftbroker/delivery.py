@@ -1,7 +1,5 @@
 """A message from a consumer group."""
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 from dataclasses import dataclass, field

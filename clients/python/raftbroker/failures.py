@@ -1,7 +1,5 @@
 """Tracks the publish failures that the application has not read."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import threading

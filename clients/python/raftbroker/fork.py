@@ -5,8 +5,6 @@ restarts it. So a child can use gRPC only if the parent had no channel at the fo
 idle clients before a fork.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -1,7 +1,5 @@
 """The consumer group administration API."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from typing import Any
 

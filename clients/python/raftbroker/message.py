@@ -1,7 +1,5 @@
 """Messages and subscription start positions."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

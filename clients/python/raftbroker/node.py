@@ -1,7 +1,5 @@
 """The connection to a single node."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re

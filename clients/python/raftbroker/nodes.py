@@ -1,7 +1,5 @@
 """The nodes of a cluster."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Sequence

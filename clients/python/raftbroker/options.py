@@ -1,7 +1,5 @@
 """The keyword arguments of clients and publishes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path

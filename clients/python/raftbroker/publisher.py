@@ -1,7 +1,5 @@
 """A publish stream, which is the fastest way to publish."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import Awaitable, Callable

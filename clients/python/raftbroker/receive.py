@@ -1,7 +1,5 @@
 """Pull-style consumption: receive messages from a group and settle them later."""
 
-from __future__ import annotations
-
 import math
 import time
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Publish request construction."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import os

@@ -1,7 +1,5 @@
 """The retention policy administration API."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftbroker.calls import call

@@ -1,7 +1,5 @@
 """Retry backoff and timeouts."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

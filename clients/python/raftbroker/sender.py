@@ -1,8 +1,6 @@
 """The publisher's state machine, which docs/design/publisher.md specifies. Times are in milliseconds on a monotonic
 clock."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,8 +1,6 @@
 """Drains the main thread's workers on SIGTERM, preserving the signal's usual effect. Python allows signal handlers only
 in the main thread."""
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

@@ -1,7 +1,5 @@
 """Connects a sender to gRPC and to the clock."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

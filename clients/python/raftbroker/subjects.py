@@ -1,7 +1,5 @@
 """The subject administration API."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator
 
 from raftbroker.calls import call, pages

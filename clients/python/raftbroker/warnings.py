@@ -1,7 +1,5 @@
 """Warnings about the messages that a worker had to abandon."""
 
-from __future__ import annotations
-
 import logging
 import math
 

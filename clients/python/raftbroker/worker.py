@@ -1,7 +1,5 @@
 """A consumer group worker."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

@@ -108,7 +108,7 @@ final class FanoutLoad implements Load {
 
   private void publish(Caller caller, Publisher publisher, ByteString body)
       throws InterruptedException {
-    var unused =
+    var _ =
         publisher
             .publish(subjects.name(0), body)
             .whenComplete((id, failure) -> {

@@ -37,7 +37,7 @@ final class FetchLoad implements Load {
               (caller, number, intended) -> {
                 int subject = (int) (number % subjects.count());
                 long id = 1L + random.nextInt(Math.toIntExact(subjects.highest(subject)));
-                var unused =
+                var _ =
                     client
                         .fetch(subjects.name(subject), id)
                         .whenComplete((message, failure) ->

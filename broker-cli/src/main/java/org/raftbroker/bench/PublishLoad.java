@@ -76,7 +76,7 @@ public final class PublishLoad implements Load {
 
   private void publish(Caller caller, Sender sender, int subject, long intendedNanos)
       throws Exception {
-    var unused =
+    var _ =
         sender
             .publishing
             .publish(subject, bodies.next())

@@ -35,7 +35,7 @@ public final class SubjectPattern {
               + Subject.shown(text)
               + " has a misplaced wildcard; * must be a whole token, and > must be the whole last token, as in \"orders.*.eu.>\"");
     }
-    var unused = new Subject(example);
+    var _ = new Subject(example);
     return new SubjectPattern(text);
   }
 
@@ -120,7 +120,7 @@ public final class SubjectPattern {
     prefixes
         .sorted(Comparator.comparing(prefix -> prefix.getBytes(UTF_8), Arrays::compareUnsigned))
         .forEachOrdered(prefix -> {
-          if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
+          if (separate.isEmpty() || !prefix.startsWith(separate.getLast())) {
             separate.add(prefix);
           }
         });

@@ -171,7 +171,7 @@ public record Retention(
    * @param headMillis the log time at which {@code head} was assigned; 0 if the subject has no ID
    */
   public long highestUsedId(Subject subject, long head, long headMillis) {
-    if (recoveries.isEmpty() || headMillis >= recoveries.get(recoveries.size() - 1).logMillis()) {
+    if (recoveries.isEmpty() || headMillis >= recoveries.getLast().logMillis()) {
       return head;
     }
     long skipped =

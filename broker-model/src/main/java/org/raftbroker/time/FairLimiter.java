@@ -80,7 +80,7 @@ public final class FairLimiter {
    */
   public synchronized Permit force(String key, long weight) {
     Permit permit = permit(key, weight);
-    var unused = permit.grant(accounts.computeIfAbsent(key, absent -> new Account()));
+    var _ = permit.grant(accounts.computeIfAbsent(key, absent -> new Account()));
     return permit;
   }
 
@@ -141,7 +141,7 @@ public final class FairLimiter {
       String key, Supplier<CompletableFuture<T>> task, Executor ifFree) {
     CompletableFuture<Permit> granted = new CompletableFuture<>();
     CompletableFuture<T> result = granted.thenCompose(permit -> task.get());
-    var unused = result.whenComplete((value, failure) -> granted.join().release());
+    var _ = result.whenComplete((value, failure) -> granted.join().release());
     try {
       execute(key, granted::complete, ifFree);
     } catch (BrokerException full) {
@@ -210,7 +210,7 @@ public final class FairLimiter {
       synchronized (FairLimiter.this) {
         Account account = accounts.computeIfAbsent(key, absent -> new Account());
         if (threshold.admits(account.weight, totalWeight)) {
-          var unused = grant(account);
+          var _ = grant(account);
           return true;
         }
         if (account.waiting.size() >= maxWaitingPerKey) {

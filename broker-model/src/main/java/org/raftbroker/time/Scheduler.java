@@ -101,7 +101,7 @@ public interface Scheduler extends Executor, AutoCloseable {
       Duration timeout, CompletableFuture<T> future) {
     if (!future.isDone()) {
       Timer timer = schedule(timeout, () -> future.completeExceptionally(new TimeoutException()));
-      var unused = future.whenComplete((result, failure) -> timer.cancel());
+      var _ = future.whenComplete((result, failure) -> timer.cancel());
     }
     return future;
   }

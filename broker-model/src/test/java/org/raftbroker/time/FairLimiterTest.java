@@ -15,7 +15,7 @@ final class FairLimiterTest {
   @Test
   void servesKeysRoundRobinWithSeparateQueueLimits() {
     CompletableFuture<Boolean> running = new CompletableFuture<>();
-    var unused = limiter.compose("a", () -> running);
+    var _ = limiter.compose("a", () -> running);
     List<String> order = new ArrayList<>();
     List<CompletableFuture<Boolean>> results =
         Stream.of("a", "a", "a", "a", "b")

@@ -45,7 +45,7 @@ final class CatchUp {
     }
     for (Shard shard : behind) {
       if (asking.add(shard)) {
-        var unused =
+        var _ =
             shard
                 .reads()
                 .readBarrier()

@@ -130,7 +130,7 @@ final class Readiness {
                 ready.countDown();
               }
             });
-    var unused = ready.await(waitTime.toNanos(), TimeUnit.NANOSECONDS);
+    var _ = ready.await(waitTime.toNanos(), TimeUnit.NANOSECONDS);
     steps.cancel();
     return health();
   }

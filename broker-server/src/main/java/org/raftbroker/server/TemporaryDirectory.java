@@ -27,7 +27,7 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
     // Create the file under a temporary name, so that no other process sees it unlocked.
     Path draft = Files.createFile(path.resolve(LOCK + ".new"));
     FileChannel lock = FileChannel.open(draft, StandardOpenOption.WRITE);
-    var unused = lock.lock();
+    var _ = lock.lock();
     deleteAbandonedSiblings(path);
     Files.move(draft, path.resolve(LOCK));
     return new TemporaryDirectory(path, lock);

@@ -66,10 +66,7 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
       return new ArchiveQuery(subject, fromId, Math.min(endId, pageEndId), expected);
     }
     return new ArchiveQuery(
-        subject,
-        Math.max(fromId, expected.get(0).fromId()),
-        expected.get(expected.size() - 1).toId(),
-        expected);
+        subject, Math.max(fromId, expected.get(0).fromId()), expected.getLast().toId(), expected);
   }
 
   /**

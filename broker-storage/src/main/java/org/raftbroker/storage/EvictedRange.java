@@ -106,7 +106,7 @@ public record EvictedRange(
 
   /** Appends this range to a list, merging it with the last range if possible. */
   public void appendTo(List<EvictedRange> ranges) {
-    EvictedRange last = ranges.isEmpty() ? null : ranges.get(ranges.size() - 1);
+    EvictedRange last = ranges.isEmpty() ? null : ranges.getLast();
     if (last != null && last.between(last.toId + 1, toId).equals(this)) {
       ranges.set(ranges.size() - 1, between(last.fromId, toId));
     } else {

@@ -19,9 +19,7 @@ public record MessageRange(List<StoredMessage> messages, long completeTo) {
 
   /** Returns a lower bound on the subject's head. */
   public long knownHead() {
-    return messages.isEmpty()
-        ? completeTo
-        : Math.max(completeTo, messages.get(messages.size() - 1).id());
+    return messages.isEmpty() ? completeTo : Math.max(completeTo, messages.getLast().id());
   }
 
   /**

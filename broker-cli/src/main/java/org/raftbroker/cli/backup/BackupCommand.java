@@ -155,8 +155,7 @@ public final class BackupCommand {
   private void report(LogCopy log) throws InterruptedException {
     var request =
         RecordBackupRequest.newBuilder().setUntilMillis(log.storedUntil().toEpochMilli()).build();
-    var unused =
-        parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
+    var _ = parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
   }
 
   /**

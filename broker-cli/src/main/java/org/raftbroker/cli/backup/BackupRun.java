@@ -263,7 +263,7 @@ final class BackupRun {
   private void deleteCheckpoints() throws InterruptedException {
     for (Response<Checkpoint> checkpoint : checkpoints) {
       try {
-        var unused =
+        var _ =
             nodes.call(
                 checkpoint.node().address(),
                 AdminGrpc.getDeleteCheckpointMethod(),

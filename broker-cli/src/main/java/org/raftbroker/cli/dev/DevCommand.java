@@ -117,7 +117,7 @@ public final class DevCommand {
       if (cluster.isSecured() && !Files.exists(cluster.adminToken())) {
         createAdminKey(cluster);
       }
-      var unused = printNodes(cluster);
+      var _ = printNodes(cluster);
       String login =
           " --tls-ca %s --token-file %s"
               .formatted(directory.resolve("certs/ca.crt"), directory.resolve("admin.token"));
@@ -166,7 +166,7 @@ public final class DevCommand {
       List<String> certs = new ArrayList<>(List.of("certs", cluster.certificates().toString()));
       certs.add("--cluster=" + LocalNode.CLUSTER_NAME);
       cluster.nodes().forEach(node -> certs.add("--node=" + node.id()));
-      var unused = run(certs);
+      var _ = run(certs);
     }
     cluster.configure(shards, sections);
   }
@@ -177,7 +177,7 @@ public final class DevCommand {
     // be retrieved.
     String name = "admin-" + System.currentTimeMillis() / 1_000;
     String key = runAt(cluster, node, "keys", "create", name);
-    var unused = runAt(cluster, node, "permissions", "grant", "key:" + name, ALL_ACTIONS, ">");
+    var _ = runAt(cluster, node, "permissions", "grant", "key:" + name, ALL_ACTIONS, ">");
     var ownerOnly =
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
     Files.writeString(Files.createFile(cluster.adminToken(), ownerOnly), key);

@@ -140,7 +140,7 @@ final class LocalCluster {
       Path launcher, List<String> options, Duration extraTime, StartupProgress progress)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
-      var unused = config.lock(); // stops concurrent commands from starting a node twice
+      var _ = config.lock(); // stops concurrent commands from starting a node twice
       return startMissing(launcher, options, START_TIMEOUT.plus(extraTime), progress);
     }
   }

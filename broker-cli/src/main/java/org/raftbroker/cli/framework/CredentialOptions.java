@@ -142,7 +142,7 @@ public final class CredentialOptions {
   /** Loads the files now, so that errors appear before the first connection. */
   private static void requireUsable(ChannelCredentials credentials, String otherwise) {
     try {
-      var unused = NettyChannelBuilder.forTarget("127.0.0.1:1", credentials);
+      var _ = NettyChannelBuilder.forTarget("127.0.0.1:1", credentials);
     } catch (IllegalArgumentException e) {
       throw Failure.usage(otherwise);
     }

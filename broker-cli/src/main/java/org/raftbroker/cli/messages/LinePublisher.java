@@ -70,7 +70,7 @@ final class LinePublisher {
       unprinted.add(line);
       lastSent = line.number;
     }
-    var unused = line.id.whenComplete((id, failure) -> printCompleted());
+    var _ = line.id.whenComplete((id, failure) -> printCompleted());
   }
 
   private synchronized boolean isOver() {

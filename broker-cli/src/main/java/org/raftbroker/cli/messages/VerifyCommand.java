@@ -95,7 +95,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
   /** Fails if the subject does not exist, so that a misspelled name is not reported as verified. */
   private void requireSubject(Servers servers) throws InterruptedException {
-    var unused =
+    var _ =
         servers.ask(
             AdminGrpc.getDescribeSubjectMethod(),
             DescribeSubjectRequest.newBuilder().setSubject(subject).build());

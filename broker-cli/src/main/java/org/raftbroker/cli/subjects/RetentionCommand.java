@@ -90,7 +90,7 @@ public final class RetentionCommand {
       confirmation.ask(parent.terminal, "pattern", pattern, "this cannot be undone");
     }
     warnIfPaused(current(parent.servers()));
-    var unused = send(policy, false);
+    var _ = send(policy, false);
     parent.print("set the policy of " + pattern + ": " + SubjectReport.rules(policy), policy);
   }
 
@@ -184,7 +184,7 @@ public final class RetentionCommand {
       }
     }
     var request = DeleteRetentionRequest.newBuilder().setSubjects(pattern).build();
-    var unused =
+    var _ =
         parent
             .servers()
             .change(AdminGrpc.getDeleteRetentionMethod(), request, RetryPolicy.IF_NOT_APPLIED);

@@ -221,7 +221,7 @@ public final class Placement {
       fullestFirst.sort(
           Comparator.<String>comparingInt(id -> -led(shardsByLeader, id).size())
               .thenComparing(Comparator.naturalOrder()));
-      int fewest = led(shardsByLeader, fullestFirst.get(fullestFirst.size() - 1)).size();
+      int fewest = led(shardsByLeader, fullestFirst.getLast()).size();
       for (String from : fullestFirst) {
         if (led(shardsByLeader, from).size() - fewest <= 1) {
           // No further transfer would improve the balance.

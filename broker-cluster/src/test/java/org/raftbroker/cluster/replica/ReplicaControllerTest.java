@@ -208,7 +208,7 @@ final class ReplicaControllerTest {
   private void waitAsLearner(String copiedTo, long appliedIndex) throws TimeoutException {
     nanos += TimeUnit.MINUTES.toNanos(1);
     ObservedReplica replica = learner(0, appliedIndex);
-    var unused =
+    var _ =
         react(
             replica,
             "n1 n2 n4",

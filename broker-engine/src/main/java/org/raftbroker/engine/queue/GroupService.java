@@ -262,7 +262,7 @@ public record GroupService(
   }
 
   private void repairLater(BackgroundTask task, int shard, String afterName) {
-    var unused =
+    var _ =
         leaders
             .scheduler()
             .after(REPAIR_PERIOD)

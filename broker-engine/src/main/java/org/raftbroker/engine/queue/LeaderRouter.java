@@ -119,7 +119,7 @@ public record LeaderRouter(
   private void ask(
       GroupRequest request, long deadlineNanos, CompletableFuture<GroupResponse> response) {
     String leader = of(request.getShard());
-    var unused =
+    var _ =
         askOnce(leader, request)
             .whenComplete((found, failure) -> {
               if (failure == null && !found.hasRefusal()) {

@@ -176,7 +176,7 @@ public record RetentionPolicies(
   }
 
   private void repairLater(BackgroundTask task, int shard) {
-    var unused =
+    var _ =
         scheduler
             .after(REPAIR_PERIOD)
             .thenCompose(due ->

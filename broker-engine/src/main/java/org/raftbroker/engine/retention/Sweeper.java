@@ -117,7 +117,7 @@ final class Sweeper {
     thread.schedule(
         delay,
         () -> {
-          var unused =
+          var _ =
               task.track(this::step)
                   .whenComplete((pause, failure) -> {
                     if (failure != null) {

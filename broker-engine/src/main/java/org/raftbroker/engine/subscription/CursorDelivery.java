@@ -115,7 +115,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
           subjects.leave(subscribed);
           inPlace.completeExceptionally(rejection);
         };
-    var unused =
+    var _ =
         subscribed
             .resolve(start, whom.isReader())
             .whenComplete((resolved, failure) -> {

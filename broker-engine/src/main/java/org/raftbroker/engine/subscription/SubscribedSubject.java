@@ -101,7 +101,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     tail.append(messages);
     // Raise the head after updating the tail, so that every thread that sees this head finds the
     // messages there.
-    raiseHead(messages.get(messages.size() - 1).id());
+    raiseHead(messages.getLast().id());
     boolean first = !touched;
     touched = true;
     return first;
@@ -173,7 +173,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     tail.append(messages);
     // Raise the head after updating the tail, so that every thread that sees this head finds the
     // messages there.
-    raiseHead(messages.get(messages.size() - 1).id());
+    raiseHead(messages.getLast().id());
     wakeAll();
   }
 
@@ -276,17 +276,15 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   private CompletableFuture<Long> firstId(Start start, SubjectBounds bounds) {
     raiseHead(bounds.head());
-    if (start instanceof Start.FromTime from) {
-      return shard().reads().firstIdAtOrAfter(subject, from.millis());
-    }
-    if (start instanceof Start.New) {
-      return CompletableFuture.completedFuture(bounds.head() + 1);
-    }
-    // Never start before the first ID, even if the tail still has messages that were purged.
-    return CompletableFuture.completedFuture(
-        start instanceof Start.FromId from
-            ? Math.max(from.id(), bounds.firstId())
-            : bounds.firstId());
+    return switch (start) {
+      case Start.FromTime from -> shard().reads().firstIdAtOrAfter(subject, from.millis());
+      case Start.New _ -> CompletableFuture.completedFuture(bounds.head() + 1);
+      // Never start before the first ID, even if the tail still has messages that were purged.
+      case Start.FromId from ->
+          CompletableFuture.completedFuture(Math.max(from.id(), bounds.firstId()));
+      case Start.Earliest _, Start.FromPosition _ ->
+          CompletableFuture.completedFuture(bounds.firstId());
+    };
   }
 
   /** Adds a subscription whose transport uses {@code executor}. */

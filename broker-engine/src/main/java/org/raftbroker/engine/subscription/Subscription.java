@@ -143,7 +143,7 @@ public final class Subscription {
 
   private void findTarget(CatchUp meanwhile) {
     catchUp = meanwhile;
-    var unused =
+    var _ =
         subject
             .currentBounds()
             .whenComplete((bounds, failure) -> onExecutor(() -> onTarget(bounds, failure)));
@@ -393,7 +393,7 @@ public final class Subscription {
     } catch (RuntimeException e) {
       read = CompletableFuture.failedFuture(e);
     }
-    var unused =
+    var _ =
         read.whenComplete((run, failure) -> {
           BrokerException rejection = failure == null ? null : subject.rejection(failure);
           handOver(permit, rejection == null ? () -> send(run) : () -> end(rejection));

@@ -489,7 +489,7 @@ final class ShardLinkTest implements RemoteDispatchers, Relay.Client {
   }
 
   private Leader leader() {
-    return connections.get(connections.size() - 1);
+    return connections.getLast();
   }
 
   private static DispatchResponse.Builder frame() {

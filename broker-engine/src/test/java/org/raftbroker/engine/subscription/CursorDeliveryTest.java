@@ -830,7 +830,7 @@ final class CursorDeliveryTest {
 
   private static ReceivingClient.Progressed lastProgress(ReceivingClient client) {
     List<ReceivingClient.Progressed> progress = client.progress();
-    return progress.get(progress.size() - 1);
+    return progress.getLast();
   }
 
   private void publish(Subject subject, int count) {

@@ -215,7 +215,7 @@ final class DeliveryUnderLoadTest {
     }
 
     private ReceivingClient client() {
-      return clients.get(clients.size() - 1);
+      return clients.getLast();
     }
 
     void act(Random random) {
@@ -242,7 +242,7 @@ final class DeliveryUnderLoadTest {
 
     void check() {
       List<Long> all = publisher.ids(subject);
-      long last = all.get(all.size() - 1);
+      long last = all.getLast();
       if (!(start instanceof Start.FromId from && from.id() > last)) {
         awaitUntil(() -> client().lastId() >= last);
       }

@@ -224,7 +224,7 @@ public final class ReceivingClient implements Outbound {
     checkOpen();
     progress.add(new Progressed(headId, received, received == 0 ? 0 : ids[received - 1]));
     if (isCaughtUp) {
-      caughtUp.add(progress.get(progress.size() - 1));
+      caughtUp.add(progress.getLast());
     }
     unflushed++;
   }

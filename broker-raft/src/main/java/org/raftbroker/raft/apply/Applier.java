@@ -81,18 +81,18 @@ public final class Applier {
   }
 
   private Outcome apply(Command command) {
-    if (command instanceof Command.AppendBatch batch) {
-      return publishes.append(batch);
-    } else if (command instanceof Command.CommandBatch batch) {
-      return Outcome.joined(batch.commands().stream().map(this::apply).toList());
-    } else if (command instanceof Command.AdvanceGroup advance) {
-      return new Outcome(groups.advance(advance), new int[0]);
-    } else if (command instanceof Command.ReplaceGroup replace) {
-      return Outcome.of(groups.replace(replace) ? 1 : 0);
-    } else if (command instanceof Command.SplitShard) {
-      return Outcome.NO_IDS; // takes effect at the end of the entry
-    }
-    LogSubmission proto = ((Command.ProtoCommand) command).proto();
+    return switch (command) {
+      case Command.AppendBatch batch -> publishes.append(batch);
+      case Command.CommandBatch batch ->
+          Outcome.joined(batch.commands().stream().map(this::apply).toList());
+      case Command.AdvanceGroup advance -> new Outcome(groups.advance(advance), new int[0]);
+      case Command.ReplaceGroup replace -> Outcome.of(groups.replace(replace) ? 1 : 0);
+      case Command.SplitShard _ -> Outcome.NO_IDS; // takes effect at the end of the entry
+      case Command.ProtoCommand other -> apply(other.proto());
+    };
+  }
+
+  private Outcome apply(LogSubmission proto) {
     return switch (proto.getCommandCase()) {
       case REPLACE_CLUSTER_MAP -> cluster.replace(proto.getReplaceClusterMap());
       case RAISE_LEVEL -> cluster.raise(proto.getRaiseLevel());

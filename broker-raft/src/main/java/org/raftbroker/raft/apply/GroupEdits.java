@@ -223,7 +223,7 @@ final class GroupEdits implements GroupView {
     }
     ids.forEach(id -> reasons.remove(new ReasonKey(group.epoch(), subject, id)));
     deletedReasons.add(
-        new GroupChanges.ReasonRange(group.epoch(), subject, ids.get(0), ids.get(ids.size() - 1)));
+        new GroupChanges.ReasonRange(group.epoch(), subject, ids.get(0), ids.getLast()));
   }
 
   /** Deletes the resent dead letters in a range of IDs. */

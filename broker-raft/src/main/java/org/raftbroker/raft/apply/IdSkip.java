@@ -57,7 +57,7 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
           skippedIds = busy.remove().getValue();
         }
       }
-      page = view.subjects("", page.get(page.size() - 1).subject().name(), PAGE_SUBJECTS);
+      page = view.subjects("", page.getLast().subject().name(), PAGE_SUBJECTS);
     }
     return new Recovery(
         pointMillis,

@@ -59,8 +59,7 @@ final class LocalBatch {
     List<StoredMessage> messages =
         reader.stored(subject, fromId, toId, Math.max(1, MAX_BYTES - bytes));
     bytes += size(messages);
-    long lastId =
-        bytes < MAX_BYTES || messages.isEmpty() ? toId : messages.get(messages.size() - 1).id();
+    long lastId = bytes < MAX_BYTES || messages.isEmpty() ? toId : messages.getLast().id();
     runs.add(new Run(subject, fromId, lastId, messages));
     return lastId;
   }
@@ -101,7 +100,7 @@ final class LocalBatch {
     // Allow for more than the local size, because the archive may still hold messages that have
     // expired locally.
     int maxBytes = size(local) + MAX_BYTES;
-    long lastId = local.get(local.size() - 1).id();
+    long lastId = local.getLast().id();
     boolean hasEveryId = lastId - first.id() + 1 == local.size();
     return archive
         .readIntact(

@@ -298,7 +298,7 @@ final class Resynchronizer {
     if (pending == null) {
       pending = nextBatch();
     }
-    var unused = verify(pending);
+    var _ = verify(pending);
     verifiedBytes += pending.bytes();
     pending = null;
     if (subjects.current() == null) {

@@ -246,7 +246,7 @@ final class ShardArchiver {
         return StepResult.MORE;
       }
     }
-    long upToIndex = runs.get(runs.size() - 1).logIndex();
+    long upToIndex = runs.getLast().logIndex();
     List<StoredMessage> kept = messages.stream().filter(this::isKept).toList();
     // At every level, this also waits until the last entry is fully applied. Otherwise, the catalog
     // could receive a subject's cached state from before that entry.
@@ -478,7 +478,7 @@ final class ShardArchiver {
       if (nextMillis.isPresent() || runs.isEmpty()) {
         return nextMillis.orElse(lastTimeMillis + 1) - 1;
       }
-      index = runs.get(runs.size() - 1).logIndex();
+      index = runs.getLast().logIndex();
     }
   }
 

@@ -139,31 +139,28 @@ public final class CommandCodec {
         LogSubmission.newBuilder()
             .setOrigin(submission.origin())
             .setSequence(submission.sequence());
-    Command command = submission.command();
-    if (command instanceof AppendBatch batch) {
-      addMessages(batch, proto.getAppendBatchBuilder());
-    } else if (command instanceof CommandBatch batch) {
-      proto.setCommandBatch(
-          toProto(
-              batch.commands().stream()
-                  .map(one -> new Submission(Submission.NO_ORIGIN, 0, one))
-                  .toList()));
-    } else if (command instanceof SplitShard split) {
-      proto
-          .getSplitShardBuilder()
-          .setShard(split.range().number())
-          .setModulus(split.range().modulus())
-          .putAllVoters(new TreeMap<>(split.voters()));
-    } else if (command instanceof ReplaceGroup replace) {
-      proto.setReplaceGroup(toProto(replace));
-    } else if (command instanceof AdvanceGroup advance) {
-      proto
-          .getAdvanceGroupBuilder()
-          .setName(advance.name())
-          .setEpoch(advance.epoch())
-          .addAllSteps(advance.steps().stream().map(CommandCodec::toProto).toList());
-    } else {
-      proto.mergeFrom(((ProtoCommand) command).proto());
+    switch (submission.command()) {
+      case AppendBatch batch -> addMessages(batch, proto.getAppendBatchBuilder());
+      case CommandBatch batch ->
+          proto.setCommandBatch(
+              toProto(
+                  batch.commands().stream()
+                      .map(one -> new Submission(Submission.NO_ORIGIN, 0, one))
+                      .toList()));
+      case SplitShard split ->
+          proto
+              .getSplitShardBuilder()
+              .setShard(split.range().number())
+              .setModulus(split.range().modulus())
+              .putAllVoters(new TreeMap<>(split.voters()));
+      case ReplaceGroup replace -> proto.setReplaceGroup(toProto(replace));
+      case AdvanceGroup advance ->
+          proto
+              .getAdvanceGroupBuilder()
+              .setName(advance.name())
+              .setEpoch(advance.epoch())
+              .addAllSteps(advance.steps().stream().map(CommandCodec::toProto).toList());
+      case ProtoCommand other -> proto.mergeFrom(other.proto());
     }
     return proto.build();
   }
@@ -200,7 +197,7 @@ public final class CommandCodec {
       case SKIP_LOST -> subjectCommand(proto.getSkipLost().getSubject(), proto);
       case REPLACE_CLUSTER_MAP -> new ClusterCommand(payload(proto));
       case REPLACE_RETENTION -> {
-        var unused = Retention.of(proto.getReplaceRetention()); // rejects invalid policies
+        var _ = Retention.of(proto.getReplaceRetention()); // rejects invalid policies
         yield new ClusterCommand(payload(proto));
       }
       case RAISE_LEVEL -> {

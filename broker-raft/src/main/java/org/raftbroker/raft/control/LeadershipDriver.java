@@ -163,7 +163,7 @@ public final class LeadershipDriver {
       // Write a no-op entry, because Ratis transfers leadership only to a follower that has
       // acknowledged the newest entry. On an idle shard, a follower that restarted with a complete
       // log would never send that acknowledgement.
-      var unused = emptyEntry.get();
+      var _ = emptyEntry.get();
       Throwable failure =
           replica
               .transferLeadership(successor)
@@ -202,7 +202,7 @@ public final class LeadershipDriver {
   /** Returns whether this node could forward its publishes to a member. */
   private boolean reaches(String memberId) {
     try {
-      var unused = ping.apply(memberId).get(REACH_MILLIS, TimeUnit.MILLISECONDS);
+      var _ = ping.apply(memberId).get(REACH_MILLIS, TimeUnit.MILLISECONDS);
       return true;
     } catch (ExecutionException | TimeoutException | RuntimeException e) {
       log.atDebug()

@@ -14,6 +14,7 @@ import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.replica.ReplicaAction;
+import org.raftbroker.cluster.replica.ReplicaAction.Blocked;
 import org.raftbroker.cluster.replica.ReplicaAction.CatchUp;
 import org.raftbroker.cluster.replica.ReplicaAction.Join;
 import org.raftbroker.cluster.replica.ReplicaAction.Local;
@@ -109,25 +110,28 @@ public final class ReplicaDriver {
 
   /** Executes an action, and returns whether the next action can follow immediately. */
   private boolean execute(ReplicaAction action) throws IOException {
-    if (action instanceof Local local) {
-      ReplicaState before = replica.state();
-      replica.execute(local);
-      return local == Local.START_LEARNER || replica.state() != before;
-    } else if (action instanceof Join join) {
-      voters.add(join.group(), selfId);
-      return true;
-    } else if (action instanceof RetainVoters retain) {
-      voters.retain(retain.group(), retain.voters());
-      log.atInfo()
-          .addKeyValue("shard", replica.number())
-          .addKeyValue("before", retain.group().voters())
-          .addKeyValue("voters", retain.voters())
-          .log("replicas removed");
-      return true;
-    } else if (action instanceof CatchUp catchUp) {
-      replica.promoteAt(catchUp.index(), CATCH_UP_TIMEOUT);
-    } else if (action instanceof TransferLeadership transfer) {
-      replica.transferLeadership(transfer.memberId()).join();
+    switch (action) {
+      case Local local -> {
+        ReplicaState before = replica.state();
+        replica.execute(local);
+        return local == Local.START_LEARNER || replica.state() != before;
+      }
+      case Join join -> {
+        voters.add(join.group(), selfId);
+        return true;
+      }
+      case RetainVoters retain -> {
+        voters.retain(retain.group(), retain.voters());
+        log.atInfo()
+            .addKeyValue("shard", replica.number())
+            .addKeyValue("before", retain.group().voters())
+            .addKeyValue("voters", retain.voters())
+            .log("replicas removed");
+        return true;
+      }
+      case CatchUp catchUp -> replica.promoteAt(catchUp.index(), CATCH_UP_TIMEOUT);
+      case TransferLeadership transfer -> replica.transferLeadership(transfer.memberId()).join();
+      case Blocked _ -> {}
     }
     return false;
   }

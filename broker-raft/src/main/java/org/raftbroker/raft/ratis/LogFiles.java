@@ -304,7 +304,7 @@ final class LogFiles {
   }
 
   private static Extent extent(List<Segment> segments) throws IOException {
-    Segment last = segments.get(segments.size() - 1);
+    Segment last = segments.getLast();
     long term =
         last.lastTerm >= 0 ? last.lastTerm : LogScan.of(Files.readAllBytes(last.file)).lastTerm();
     return new Extent(segments.get(0).first, TermIndex.valueOf(term, last.last));

@@ -30,7 +30,7 @@ final class LogReader {
     }
     if (segment.isEmpty()
         || index < segment.get(0).getIndex()
-        || index > segment.get(segment.size() - 1).getIndex()) {
+        || index > segment.getLast().getIndex()) {
       release();
       segment = retained.segmentOf(index);
     }

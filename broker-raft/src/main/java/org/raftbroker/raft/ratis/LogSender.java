@@ -374,7 +374,7 @@ final class LogSender extends LogAppenderBase {
       case INCONSISTENCY ->
           follower.setNextIndex(getNextIndexForInconsistency(firstIndex, reply.getNextIndex()));
       case NOT_LEADER -> {
-        var unused = onFollowerTerm(reply.getTerm());
+        var _ = onFollowerTerm(reply.getTerm());
       }
       case UNRECOGNIZED -> throw new IllegalStateException("unrecognized result in " + reply);
     }
@@ -400,7 +400,7 @@ final class LogSender extends LogAppenderBase {
               .setRequestId("downloaded")
               .setTermIndex(last.toProto())
               .setDone(true);
-      var unused =
+      var _ =
           install(
               newInstallSnapshotNotificationRequest(last).toBuilder()
                   .setSnapshotChunk(withoutFiles)
@@ -431,7 +431,7 @@ final class LogSender extends LogAppenderBase {
     var reply = InstallSnapshotReplyProto.parseFrom(call(RaftMethod.INSTALL, request));
     boolean isInstalled = reply.getResult() == InstallSnapshotResult.ALREADY_INSTALLED;
     if (!isInstalled && !reply.getServerReply().getSuccess()) {
-      var unused = onFollowerTerm(reply.getTerm());
+      var _ = onFollowerTerm(reply.getTerm());
       return false;
     }
     if (!isInstalled && !request.getSnapshotChunk().getDone()) {

@@ -34,7 +34,7 @@ final class OpenSegment {
       throws IOException {
     RaftLog raftLog = division.getRaftLog();
     List<LogFiles.Segment> segments = files.segments();
-    LogFiles.Segment open = segments.isEmpty() ? null : segments.get(segments.size() - 1);
+    LogFiles.Segment open = segments.isEmpty() ? null : segments.getLast();
     if (open == null || open.last() >= 0) {
       return 1;
     }

@@ -257,7 +257,7 @@ final class RaftGroupHandle implements RaftMember {
    * Starts an election immediately, unless the log or the term has advanced past the given entry.
    */
   void campaign(TermIndex lastEntry) throws IOException {
-    var unused =
+    var _ =
         server.startLeaderElection(
             StartLeaderElectionRequestProto.newBuilder()
                 .setServerRequest(

@@ -200,7 +200,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
         if (waited >= MAX_ROOM_WAIT_MILLIS) {
           throw new IOException(server.getId() + " has yet to apply the previous entries");
         }
-        var unused = RaftGroupHandle.await(() -> receiver.hasRoom(division), ROOM_CHECK_MILLIS);
+        var _ = RaftGroupHandle.await(() -> receiver.hasRoom(division), ROOM_CHECK_MILLIS);
       }
     }
     return append(division, receiver, request);

@@ -139,7 +139,7 @@ final class RetainedLog {
 
   /** Returns the index after the last entry, or 0 if there are no segments. */
   synchronized long nextIndex() {
-    return spans.isEmpty() ? 0 : spans.get(spans.size() - 1).last + 1;
+    return spans.isEmpty() ? 0 : spans.getLast().last + 1;
   }
 
   /** Returns the size of the segments that contain entries from {@code index} on. */
@@ -170,7 +170,7 @@ final class RetainedLog {
   }
 
   private synchronized long endOffset() {
-    return spans.isEmpty() ? 0 : spans.get(spans.size() - 1).end();
+    return spans.isEmpty() ? 0 : spans.getLast().end();
   }
 
   private int countBefore(long index) {

@@ -48,7 +48,7 @@ final class BarrierBatcher {
       next = new CompletableFuture<>();
       waiting = 0;
     }
-    var unused = barrier.get().whenComplete((done, failure) -> finish(round, failure));
+    var _ = barrier.get().whenComplete((done, failure) -> finish(round, failure));
   }
 
   private void finish(Round round, @Nullable Throwable failure) {

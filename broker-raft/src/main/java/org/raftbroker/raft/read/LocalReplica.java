@@ -255,8 +255,7 @@ public final class LocalReplica implements ShardQueries {
     for (StoredMessage message : messages) {
       bytes += message.frame().length;
     }
-    return new MessageRange(
-        messages, bytes < maxBytes ? head : messages.get(messages.size() - 1).id());
+    return new MessageRange(messages, bytes < maxBytes ? head : messages.getLast().id());
   }
 
   /** Needs a consistent view, because the ID floor can pass the head once the subject exists. */

@@ -168,7 +168,7 @@ public final class ReadAheadCache {
     synchronized (this) {
       chunk.lastId = read.lastId;
     }
-    var unused = read.result.whenComplete((result, failure) -> onLoaded(chunk, result, failure));
+    var _ = read.result.whenComplete((result, failure) -> onLoaded(chunk, result, failure));
   }
 
   private void onLoaded(Chunk chunk, @Nullable MessageRange result, @Nullable Throwable failure) {

@@ -94,7 +94,7 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
         open = asked.size();
       }
       for (String member : asked) {
-        var unused = ask(member).whenComplete((raftState, failure) -> responded(member, raftState));
+        var _ = ask(member).whenComplete((raftState, failure) -> responded(member, raftState));
       }
     }
 

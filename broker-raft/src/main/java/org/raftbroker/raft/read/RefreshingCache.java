@@ -47,7 +47,7 @@ final class RefreshingCache<K, V> {
     }
     if (response.needsRefresh()) {
       Response asked = response;
-      var unused = ask.apply(key).whenComplete(asked::responded);
+      var _ = ask.apply(key).whenComplete(asked::responded);
     }
     return response.value;
   }

@@ -157,7 +157,7 @@ public final class Scrubber implements AutoCloseable {
       for (KnownSubject known : page) {
         compare(replica, known, headsElsewhere);
       }
-      last = page.get(page.size() - 1).subject().name();
+      last = page.getLast().subject().name();
     }
   }
 

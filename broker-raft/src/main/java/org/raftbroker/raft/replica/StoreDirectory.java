@@ -14,14 +14,13 @@ public record StoreDirectory(Path root) {
   /** Returns the path of the current store, which may not exist yet. */
   public Path current() throws IOException {
     List<Integer> numbers = numbers();
-    return root.resolve(Integer.toString(numbers.isEmpty() ? 1 : numbers.get(numbers.size() - 1)));
+    return root.resolve(Integer.toString(numbers.isEmpty() ? 1 : numbers.getLast()));
   }
 
   /** Returns the path of the next store, which becomes the current one as soon as it exists. */
   public Path next() throws IOException {
     List<Integer> numbers = numbers();
-    return root.resolve(
-        Integer.toString(numbers.isEmpty() ? 1 : numbers.get(numbers.size() - 1) + 1));
+    return root.resolve(Integer.toString(numbers.isEmpty() ? 1 : numbers.getLast() + 1));
   }
 
   /** Deletes every store except the current one; none of them may be open. */

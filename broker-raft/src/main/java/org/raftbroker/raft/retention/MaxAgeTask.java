@@ -134,7 +134,7 @@ public final class MaxAgeTask {
       return false;
     }
     page.addAll(subjects);
-    lastNumber = subjects.get(subjects.size() - 1).number();
+    lastNumber = subjects.getLast().number();
     return true;
   }
 

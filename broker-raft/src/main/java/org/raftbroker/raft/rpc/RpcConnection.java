@@ -126,7 +126,7 @@ public final class RpcConnection implements AutoCloseable {
     if (bytes > BUFFER_BYTES) {
       // Enforce the timeout with a timer, because sockets have no write timeout and TCP gives up
       // only after 15 minutes.
-      var unused =
+      var _ =
           written
               .orTimeout(MAX_WRITE_SECONDS, TimeUnit.SECONDS)
               .whenComplete((done, tooLate) -> {

@@ -87,7 +87,7 @@ public final class ReplicaCloner {
       // Do not clone from a learner. The learner may be on a replacement disk, and this node may
       // already have voted in the child shard with its previous disk.
       if (node.isLearner(parent) || !split.voters().containsKey(selfId)) {
-        var unused = data.bootstrap().claim(child, Map.of());
+        var _ = data.bootstrap().claim(child, Map.of());
       } else if (stageAndStart(store, entry, split) && node.leads(parent)) {
         node.campaign(child, split, entry);
       }

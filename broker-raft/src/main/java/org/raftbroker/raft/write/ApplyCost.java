@@ -65,18 +65,15 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
 
   /** Returns the subjects whose groups a command may update, once per message or subcommand. */
   static List<Subject> subjects(Command command) {
-    if (command instanceof AppendBatch batch) {
-      return subjects(batch.messages());
-    }
-    if (command instanceof CommandBatch batch) {
-      return batch.commands().stream().flatMap(one -> subjects(one).stream()).toList();
-    }
-    if (command instanceof Command.LeaderCommand leader && leader.proto().hasApplyRetention()) {
-      return leader.proto().getApplyRetention().getSubjectsList().stream()
-          .map(Subject::accepted)
-          .toList();
-    }
-    return command instanceof SubjectCommand one ? List.of(one.subject()) : List.of();
+    return switch (command) {
+      case AppendBatch batch -> subjects(batch.messages());
+      case CommandBatch batch ->
+          batch.commands().stream().flatMap(one -> subjects(one).stream()).toList();
+      case Command.LeaderCommand(var proto) when proto.hasApplyRetention() ->
+          proto.getApplyRetention().getSubjectsList().stream().map(Subject::accepted).toList();
+      case SubjectCommand one -> List.of(one.subject());
+      default -> List.of();
+    };
   }
 
   /** Returns the subject of each message, including those within appends. */

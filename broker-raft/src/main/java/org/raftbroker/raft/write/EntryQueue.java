@@ -125,7 +125,7 @@ final class EntryQueue {
    */
   private void followAsync(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
-    var unused =
+    var _ =
         proposed.outcomes.whenComplete((outcomes, failure) -> {
           if (hasReturned.get()) {
             finish(proposed, outcomes, failure);
@@ -171,7 +171,7 @@ final class EntryQueue {
       return List.of();
     }
     CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-    var unused = outcome.exceptionally(this::failWaiting);
+    var _ = outcome.exceptionally(this::failWaiting);
     return List.of(
         new Waiting(
             new Submission(Submission.NO_ORIGIN, 0, Command.raiseLevel(level)), 0, outcome));
@@ -197,7 +197,7 @@ final class EntryQueue {
   }
 
   private void follow(Proposed proposed) {
-    var unused =
+    var _ =
         proposed.outcomes.whenComplete((outcomes, failure) -> finish(proposed, outcomes, failure));
   }
 

@@ -352,8 +352,7 @@ final class GroupCommit implements SplitHandOff.Sender {
   }
 
   private void follow(Attempt attempt) {
-    var unused =
-        attempt.outcome.whenComplete((outcome, failure) -> finish(attempt, outcome, failure));
+    var _ = attempt.outcome.whenComplete((outcome, failure) -> finish(attempt, outcome, failure));
   }
 
   // -- outcomes

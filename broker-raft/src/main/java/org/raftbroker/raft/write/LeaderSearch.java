@@ -155,7 +155,7 @@ public final class LeaderSearch {
 
   /** Asks a member in the background whether it is the leader. */
   public void verify(String memberId) {
-    var unused = forward(memberId, List.of());
+    var _ = forward(memberId, List.of());
   }
 
   /** Probes whether the leader accepts publishes, at most once per {@code periodMillis}. */
@@ -172,7 +172,7 @@ public final class LeaderSearch {
       contact.endProbe(null);
       return;
     }
-    var unused =
+    var _ =
         forward(member, List.of())
             .whenComplete((none, failure) ->
                 contact.endProbe(

@@ -121,7 +121,7 @@ record Request(
   }
 
   private void completeWith(CompletableFuture<Outcome> source) {
-    var unused =
+    var _ =
         source.whenComplete((result, failure) -> {
           if (failure == null) {
             outcome.complete(result);

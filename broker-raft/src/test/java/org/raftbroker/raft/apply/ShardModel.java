@@ -465,7 +465,7 @@ final class ShardModel {
     assertThat(store.reader().clusterMap().version()).isEqualTo(mapVersions.size());
     if (!mapVersions.isEmpty()) {
       assertThat(ByteString.copyFrom(store.reader().clusterMap().content()))
-          .isEqualTo(mapVersions.get(mapVersions.size() - 1));
+          .isEqualTo(mapVersions.getLast());
     }
     for (Subject name : names) {
       SubjectModel subject = subjects.getOrDefault(name, new SubjectModel());

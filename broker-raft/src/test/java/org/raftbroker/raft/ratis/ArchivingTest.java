@@ -1067,7 +1067,7 @@ final class ArchivingTest {
   private void assertAllThere(ThreeReplicas cluster, long count) {
     awaitEvicted(cluster, orders);
     List<Long> ids = new ArrayList<>();
-    for (long from = 1; from <= count; from = ids.get(ids.size() - 1) + 1) {
+    for (long from = 1; from <= count; from = ids.getLast() + 1) {
       archive.read(orders, from, count, 1 << 14).join().messages().forEach(m -> ids.add(m.id()));
     }
     assertThat(ids).hasSize((int) count).doesNotHaveDuplicates().isSorted();

@@ -68,7 +68,7 @@ class LeadershipTest {
     long term = shard("n1").status().replica().term();
     cluster.running().forEach(node -> node.applying.lock());
     try {
-      var unused = shard("n1").publish(List.of(ThreeReplicas.message(ORDERS, "stops them")));
+      var _ = shard("n1").publish(List.of(ThreeReplicas.message(ORDERS, "stops them")));
       await().atMost(TIMEOUT).until(() -> shard("n1").status().impairment() != null);
 
       await()

@@ -53,7 +53,7 @@ final class LogSegment {
   }
 
   int end() {
-    return starts.get(starts.size() - 1);
+    return starts.getLast();
   }
 
   /** Returns the file in its final form, without preallocated space. */

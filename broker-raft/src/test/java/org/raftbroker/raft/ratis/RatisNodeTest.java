@@ -158,8 +158,7 @@ class RatisNodeTest {
           });
       node.applying.lock();
       try {
-        var unused =
-            cluster.node("n1").shard(0).publish(List.of(ThreeReplicas.message(ORDERS, "a")));
+        var _ = cluster.node("n1").shard(0).publish(List.of(ThreeReplicas.message(ORDERS, "a")));
         await().atMost(ThreeReplicas.TIMEOUT).until(node.applying::hasQueuedThreads);
 
         new Thread(stop, "stop-" + node.id).start();

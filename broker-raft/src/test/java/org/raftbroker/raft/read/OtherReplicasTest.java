@@ -84,7 +84,7 @@ final class OtherReplicasTest {
   @Test
   void retriesAllReplicasUntilOneRecovers() {
     placed = List.of("n9");
-    var unused = timer.schedule(() -> placed = List.of("n4"), 100, TimeUnit.MILLISECONDS);
+    var _ = timer.schedule(() -> placed = List.of("n4"), 100, TimeUnit.MILLISECONDS);
 
     assertThat(ask()).isEqualTo("n4");
   }
@@ -120,7 +120,7 @@ final class OtherReplicasTest {
             reads
                 .readBarrier()
                 .thenApply(done -> {
-                  responded.add(asked.get(asked.size() - 1));
+                  responded.add(asked.getLast());
                   return responded.get(0);
                 }))
         .join();

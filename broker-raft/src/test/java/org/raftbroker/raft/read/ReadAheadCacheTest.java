@@ -38,7 +38,7 @@ final class ReadAheadCacheTest {
   void staysWithinItsMemoryIfThereAreTooManySubjects() {
     replayInTurn("a", 20_000, 2);
 
-    assertThat(windows.get(windows.size() - 1)).as("the last window").isLessThan(3 * FRAME_BYTES);
+    assertThat(windows.getLast()).as("the last window").isLessThan(3 * FRAME_BYTES);
   }
 
   @Test

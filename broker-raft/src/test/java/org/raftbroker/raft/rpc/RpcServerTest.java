@@ -50,7 +50,7 @@ class RpcServerTest {
   void rejectsForeignClusterIdOnceLocalIdIsKnown() throws IOException {
     NodeCredentials survivor = new NodeCredentials("test", "n2", null).withClusterId(() -> "old");
     try (RpcConnection earlier = RpcConnection.open("n1", address, survivor)) {
-      var unused = earlier.call(ECHO, new byte[0], () -> {}); // awaits the server's handshake
+      var _ = earlier.call(ECHO, new byte[0], () -> {}); // awaits the server's handshake
       clusterId.set("restored");
 
       assertThatThrownBy(() -> earlier.call(ECHO, new byte[0], () -> {}))

@@ -296,7 +296,7 @@ final class AdmissionTest {
   /** Returns a node's decision once it has refreshed its cached archive state. */
   private @Nullable BrokerException refreshedRejection(ManualReplica node) {
     timer.advance(Duration.ofSeconds(1));
-    var unused = node.shard.admission().rejection(HashRange.ALL);
+    var _ = node.shard.admission().rejection(HashRange.ALL);
     timer.advance(Duration.ZERO);
     return node.shard.admission().rejection(HashRange.ALL);
   }

@@ -183,8 +183,8 @@ class GroupCommitTest {
               OptionalInt::empty,
               () -> null);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, Command.reserveIds(ORDERS, 1));
-      var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
-      var unusedForwarded = entries.add(any);
+      var _ = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
+      var _ = entries.add(any);
 
       log.restoreResponses();
 
@@ -310,7 +310,7 @@ class GroupCommitTest {
       log.dropResponses();
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       for (int i = 0; i < 5; i++) {
-        var unused = commit.publish(List.of(message("x".repeat(200_000))), null);
+        var _ = commit.publish(List.of(message("x".repeat(200_000))), null);
       }
 
       assertThat(log.inFlight())
@@ -449,7 +449,7 @@ class GroupCommitTest {
       if (random.nextInt(4) == 0) {
         tell.run(); // as if the caller's thread had been descheduled meanwhile
       } else {
-        var unused = timer.schedule(tell, random.nextInt(3_000), TimeUnit.MICROSECONDS);
+        var _ = timer.schedule(tell, random.nextInt(3_000), TimeUnit.MICROSECONDS);
       }
       return response;
     }

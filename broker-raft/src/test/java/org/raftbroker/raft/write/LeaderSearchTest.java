@@ -232,7 +232,7 @@ final class LeaderSearchTest {
   }
 
   private void send(@Nullable String member) {
-    var unused = search.forward(String.valueOf(member), List.of());
+    var _ = search.forward(String.valueOf(member), List.of());
   }
 
   private void passMillis(long millis) {

@@ -86,7 +86,7 @@ final class ShardWriterTest {
 
   /** Publishes one message, and lets a clock jump expire the node's producer session. */
   private void loseSession() {
-    var unused = publish(ORDERS);
+    var _ = publish(ORDERS);
     timer.advance(SECOND);
     store.nowMillis += Duration.ofHours(2).toMillis();
     store.apply(List.of(new Submission(7, 1, Command.expire(1))));

@@ -115,7 +115,7 @@ final class Issuer {
             Map.of("Authorization", List.of("Bearer " + Files.readString(token).strip())));
       }
       Resource loaded = retriever.retrieveResource(keys);
-      var unused = JWKSet.parse(loaded.getContent());
+      var _ = JWKSet.parse(loaded.getContent());
       responses = true;
       return loaded;
     } catch (IOException | ParseException e) {

@@ -93,7 +93,7 @@ public final class Tokens {
   BooleanSupplier withdrawal(String token) {
     AtomicBoolean isWithdrawn = new AtomicBoolean();
     return () -> {
-      var unused =
+      var _ =
           principal(token, "open streams")
               .whenComplete((principal, failure) -> {
                 if (failure != null

@@ -178,23 +178,24 @@ public final class ClusterJoin {
       log.atInfo().log("this node is not one of the initial members; joining the cluster");
       return;
     }
-    Decision decision = decide(firstMembers);
-    if (decision instanceof Begin begin) {
-      if (!begin.restorePoint().isEmpty() && disk.restore(begin.restorePoint())) {
-        return; // the next step decides again, because a disk may have been replaced meanwhile
+    switch (decide(firstMembers)) {
+      case Begin begin -> {
+        if (!begin.restorePoint().isEmpty() && disk.restore(begin.restorePoint())) {
+          return; // the next step decides again, because a disk may have been replaced meanwhile
+        }
+        disk.bootstrap(begin.firstDisks(), begin.restorePoint());
+        bootstrappedEmpty = begin.restorePoint().isEmpty();
+        log.atInfo()
+            .addKeyValue("firstMembers", begin.firstDisks().keySet())
+            .log("bootstrapping a new cluster with this node as an initial member");
       }
-      disk.bootstrap(begin.firstDisks(), begin.restorePoint());
-      bootstrappedEmpty = begin.restorePoint().isEmpty();
-      log.atInfo()
-          .addKeyValue("firstMembers", begin.firstDisks().keySet())
-          .log("bootstrapping a new cluster with this node as an initial member");
-    } else if (decision instanceof Join join) {
-      log.atWarn()
-          .addKeyValue("why", join.why())
-          .log("joining an existing cluster with an empty disk");
-      disk.join();
-    } else if (decision instanceof Wait wait) {
-      wait(wait.why());
+      case Join join -> {
+        log.atWarn()
+            .addKeyValue("why", join.why())
+            .log("joining an existing cluster with an empty disk");
+        disk.join();
+      }
+      case Wait wait -> wait(wait.why());
     }
   }
 

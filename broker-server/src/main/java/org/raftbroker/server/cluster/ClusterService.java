@@ -67,7 +67,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
     // nodes that start together would wait for each other instead of reading the map from their own
     // replicas.
     long timeoutMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.TIMEOUT_MILLIS;
-    var unused =
+    var _ =
         current
             .newerThan(request.getAfterVersion(), timeoutMillis)
             .thenAccept(known -> {

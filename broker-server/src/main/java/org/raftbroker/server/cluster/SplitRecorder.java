@@ -44,8 +44,7 @@ public final class SplitRecorder {
     }
     boolean leadsParent = shards.all().get(layout.parentOf(recorded).number()).status().leads();
     if (leadsParent || ++periodsBehind >= PERIODS_FOR_OTHERS) {
-      var unused =
-          editor.change(map -> map.withShards(layout)).get(CHANGE_SECONDS, TimeUnit.SECONDS);
+      var _ = editor.change(map -> map.withShards(layout)).get(CHANGE_SECONDS, TimeUnit.SECONDS);
     }
   }
 }

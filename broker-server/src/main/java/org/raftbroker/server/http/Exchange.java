@@ -167,7 +167,7 @@ public final class Exchange implements AutoCloseable {
   public void send(int status, byte[] body) throws IOException {
     HttpResponse head = start(status);
     HttpUtil.setContentLength(head, body.length);
-    var unused = connection.write(head); // sent together with the body
+    var _ = connection.write(head); // sent together with the body
     write(body);
   }
 
@@ -175,7 +175,7 @@ public final class Exchange implements AutoCloseable {
   public void sendStream(int status) throws IOException {
     HttpResponse head = start(status);
     HttpUtil.setTransferEncodingChunked(head, true);
-    var unused = connection.write(head); // sent together with the first part
+    var _ = connection.write(head); // sent together with the first part
   }
 
   private HttpResponse start(int status) throws IOException {
@@ -221,10 +221,10 @@ public final class Exchange implements AutoCloseable {
     }
     ended = true;
     if (!started) {
-      var unused = connection.close(); // abort rather than imply an empty response
+      var _ = connection.close(); // abort rather than imply an empty response
       return;
     }
-    var unused =
+    var _ =
         connection
             .writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT)
             .addListener(sent -> onEnd.accept(keepsOpen()));

@@ -129,7 +129,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   }
 
   private static void cut(ChannelHandlerContext context) {
-    var unused = context.close();
+    var _ = context.close();
   }
 
   private void cutAfter(ChannelHandlerContext context, Duration time) {

@@ -188,7 +188,7 @@ public final class HttpFront implements AutoCloseable {
       serve(exchange);
       return;
     }
-    var unused =
+    var _ =
         security
             .check(exchange)
             .thenAcceptAsync(

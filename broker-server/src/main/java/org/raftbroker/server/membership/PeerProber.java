@@ -109,7 +109,7 @@ public final class PeerProber {
       return;
     }
     Address endpoint = addresses.endpoint(target.grpc());
-    var unused =
+    var _ =
         CompletableFuture.completedFuture(target)
             .thenCompose(probe)
             .thenAccept(response ->

@@ -101,7 +101,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     followedByKey.put(request.getKey(), followed);
     try {
       shard = shards.get(request.getShard());
-      var unused =
+      var _ =
           delivery
               .follow(
                   new Subject(request.getSubject().getSubject()),

@@ -56,7 +56,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
       return; // the call closes as soon as the earlier submissions have responses
     }
     inProgress++;
-    var unused =
+    var _ =
         submit(request)
             .whenComplete((outcomes, failure) ->
                 loop.execute(() -> reply(response(request.getCall(), outcomes, failure))));

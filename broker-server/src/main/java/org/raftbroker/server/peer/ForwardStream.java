@@ -152,7 +152,7 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private void watch(long nanos) {
     if (!watching) {
       watching = true;
-      var unused = timer.schedule(this::cancelIfTimedOut, nanos, TimeUnit.NANOSECONDS);
+      var _ = timer.schedule(this::cancelIfTimedOut, nanos, TimeUnit.NANOSECONDS);
     }
   }
 

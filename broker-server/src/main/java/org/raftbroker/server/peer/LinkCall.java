@@ -55,7 +55,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
               request.getAttach(),
               frame -> send(LinkResponse.newBuilder().setKey(key).setDispatch(frame))));
     } else if (request.hasMatch()) {
-      var unused =
+      var _ =
           matches
               .read(request.getMatch())
               .thenAccept(

@@ -133,7 +133,7 @@ public final class PeerService {
   }
 
   private void askLeader(GroupRequest query, StreamObserver<GroupResponse> response) {
-    var unused =
+    var _ =
         dispatchers
             .get(query.getShard())
             .ask(query)
@@ -144,7 +144,7 @@ public final class PeerService {
   }
 
   private void ask(ReplicaQuery query, StreamObserver<ReplicaResult> response) {
-    var unused =
+    var _ =
         responses
             .reply(query)
             .whenComplete((reply, failure) -> {
@@ -173,7 +173,7 @@ public final class PeerService {
 
   private void deliver(PublishRequest hop, StreamObserver<BroadcastResponse> response) {
     try {
-      var unused =
+      var _ =
           broadcast
               .deliverLocally(hop)
               .whenComplete((reached, failure) -> {

@@ -149,7 +149,7 @@ final class ShardFeed {
     pausing = true;
     turn++;
     try {
-      var unused =
+      var _ =
           timer.schedule(
               () -> {
                 synchronized (this) {

@@ -126,8 +126,7 @@ final class MetadataPages {
     List<KnownSubject> subjects = reader.subjects(prefix, "", READ_ROWS);
     while (!subjects.isEmpty()) {
       subjects.forEach(action);
-      subjects =
-          reader.subjects(prefix, subjects.get(subjects.size() - 1).subject().name(), READ_ROWS);
+      subjects = reader.subjects(prefix, subjects.getLast().subject().name(), READ_ROWS);
     }
   }
 
@@ -234,7 +233,7 @@ final class MetadataPages {
           add(deadLetterRow(letter).setGroup(group.name()).build());
         }
       }
-      LogDeadLetter last = letters.get(letters.size() - 1);
+      LogDeadLetter last = letters.getLast();
       letters = reader.deadLetters(group, last.getSubject(), last.getId(), READ_ROWS);
     }
   }

@@ -90,7 +90,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   public void channelRead(ChannelHandlerContext context, Object accepted) {
     Channel connection = (Channel) accepted;
     admit(connection);
-    var unused = connection.closeFuture().addListener(closed -> remove(connection));
+    var _ = connection.closeFuture().addListener(closed -> remove(connection));
     context.fireChannelRead(connection);
   }
 
@@ -127,10 +127,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
           .get(0); // the oldest; newer connections may be authenticating
     }
     List<Channel> candidates = ofLargestOwner(open);
-    return candidates.stream()
-        .filter(isIdle)
-        .findFirst()
-        .orElse(candidates.get(candidates.size() - 1));
+    return candidates.stream().filter(isIdle).findFirst().orElse(candidates.getLast());
   }
 
   /**
@@ -167,7 +164,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         connection
             .eventLoop()
             .execute(() -> {
-              var unused = connection.close();
+              var _ = connection.close();
             });
       }
     }

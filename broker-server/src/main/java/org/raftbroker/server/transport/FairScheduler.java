@@ -71,7 +71,7 @@ public final class FairScheduler {
     // Use schedule() rather than execute(), so that the event loop polls its sockets first.
     this(
         (task, nanos) -> {
-          var unused = loop.schedule(task, nanos, TimeUnit.NANOSECONDS);
+          var _ = loop.schedule(task, nanos, TimeUnit.NANOSECONDS);
         },
         System::nanoTime);
   }

@@ -182,7 +182,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
   @Override
   public void channelActive(ChannelHandlerContext context) {
     budget.add(channel, this);
-    var unused = channel.closeFuture().addListener(done -> releaseAll());
+    var _ = channel.closeFuture().addListener(done -> releaseAll());
     countHandshake(HANDSHAKE_BYTES);
     context.fireChannelActive();
     budget.enforce();
@@ -391,7 +391,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       }
       ChannelHandlerContext context = channel.pipeline().context(http2);
       if (stream.state().localSideOpen()) {
-        var unused =
+        var _ =
             http2
                 .encoder()
                 .frameWriter()
@@ -403,7 +403,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       } catch (Http2Exception e) {
         http2.onError(context, false, e);
       }
-      var unused =
+      var _ =
           http2.resetStream(context, stream.id(), Http2Error.NO_ERROR.code(), context.newPromise());
       stream.close(); // do not wait for the client to read the frame
       context.flush();

@@ -139,7 +139,7 @@ final class TokensTest {
     String genuine = signed("k", claims());
 
     for (int i = 0; i < 5_000; i++) {
-      var unused = tokens.principal(genuine + i, "127.0.0.2");
+      var _ = tokens.principal(genuine + i, "127.0.0.2");
     }
 
     assertThat(tokens.principal(genuine, ADDRESS).get().name()).isEqualTo("sso:alice");

@@ -345,7 +345,7 @@ final class ConsoleTest {
   }
 
   private void publish(String subject, String body) {
-    var unused =
+    var _ =
         node.broker()
             .publish(
                 PublishRequest.newBuilder()

@@ -243,7 +243,7 @@ final class GrpcServerTest {
   }
 
   private static void deliverBroadcast(Channel channel) {
-    var unused =
+    var _ =
         PeerGrpc.newBlockingStub(channel)
             .deliverBroadcast(PublishRequest.newBuilder().setSubject("orders").build());
   }

@@ -166,7 +166,7 @@ final class PeerConnectionsTest {
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no response within");
     // The next call uses a new stream. It may also time out, so check only that the call reaches
     // the peer.
-    var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
+    var _ = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
     Awaitility.await().until(() -> here.heldMessages() >= 2);
   }
 

@@ -80,7 +80,7 @@ final class MemoryCatalog implements Catalog, RecoveryTables {
 
   @Override
   public void claim(String archiveId) {
-    var unused = isClaimedBy(archiveId);
+    var _ = isClaimedBy(archiveId);
   }
 
   @Override

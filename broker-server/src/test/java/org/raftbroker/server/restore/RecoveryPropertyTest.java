@@ -409,7 +409,7 @@ final class RecoveryPropertyTest {
           recovery(from, null, from.isEmpty() ? true : null, new DatabaseTier(catalog, archive));
       boolean isAutomatic = true;
       try {
-        var unused = recovery.planForEmptyNodes();
+        var _ = recovery.planForEmptyNodes();
       } catch (IOException stop) {
         assertThat(stop).hasMessageContaining("to accept the loss");
         story.add("stops");
@@ -432,9 +432,7 @@ final class RecoveryPropertyTest {
           && !isStalledSinceCopy
           && catalogAge == Age.CURRENT
           && archiveAge == Age.CURRENT) {
-        assertThat(history)
-            .as("the databases were intact")
-            .containsAll(moments.get(moments.size() - 1).history);
+        assertThat(history).as("the databases were intact").containsAll(moments.getLast().history);
       }
       List<Message> lost = check();
       if (isAutomatic && !from.isEmpty() && inCatalog.equals(now)) {

@@ -122,7 +122,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
     try (var data =
             DataDirectory.open(disk.resolve("data"), "test", "n1", 2, true, DiskConfig.DEFAULT);
         var stores = new RocksStores(StoreConfig.DEFAULT, 2)) {
-      var unused = recovery.stage(plan, data, stores);
+      var _ = recovery.stage(plan, data, stores);
       for (int shard = 0; shard < 2; shard++) {
         stores.restore(
             new RatisLogFormat().latestSnapshot(data.staged(shard)),
@@ -209,7 +209,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
           }
         }
       }
-      var unused = repository.begin(clock.instant(), manifest.build());
+      var _ = repository.begin(clock.instant(), manifest.build());
       repository.put(
           clock.instant(), new Backup.Segment(0, clock.instant()), LogSegment.getDefaultInstance());
       repository.finish(clock.instant(), manifest.build());

@@ -127,7 +127,7 @@ final class ResponseBudgetTest {
   private Reservation open(Flow flow) {
     CompletableFuture<BrokerException> reset = new CompletableFuture<>();
     Reservation reservation = budget.open(flow, reset::complete);
-    var unused = reset.thenRunAsync(reservation::close, timer);
+    var _ = reset.thenRunAsync(reservation::close, timer);
     return reservation;
   }
 

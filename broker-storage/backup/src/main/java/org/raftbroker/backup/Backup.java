@@ -37,7 +37,7 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
   }
 
   static Instant until(Instant time, List<Segment> log) {
-    Instant last = log.isEmpty() ? time : log.get(log.size() - 1).until;
+    Instant last = log.isEmpty() ? time : log.getLast().until;
     return last.isAfter(time) ? last : time;
   }
 

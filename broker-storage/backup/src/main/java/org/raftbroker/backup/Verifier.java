@@ -107,7 +107,7 @@ public final class Verifier {
         bytes == ObjectStore.OFFLINE ? MAX_READ_BYTES : (int) Math.min(bytes, MAX_READ_BYTES);
     readBytes.acquire(permits);
     try {
-      var unused = read.run();
+      var _ = read.run();
       return Optional.empty();
     } catch (BackupException.Damaged e) {
       return Optional.of(BackupException.text(e));

@@ -338,7 +338,7 @@ final class RepositoryTest {
     int second = 0;
     for (Manifest manifest : List.of(original, restored, restored)) {
       second++;
-      var unused = repository.begin(at(second), manifest);
+      var _ = repository.begin(at(second), manifest);
       repository.put(at(second), new Segment(0, at(second)), LogSegment.getDefaultInstance());
       repository.finish(at(second), manifest);
     }
@@ -397,7 +397,7 @@ final class RepositoryTest {
   /** Writes a backup with one segment per second. */
   private Manifest unfinished(int second, int until, String... tags) throws IOException {
     Manifest manifest = manifest(tags);
-    var unused = repository.begin(at(second), manifest);
+    var _ = repository.begin(at(second), manifest);
     for (String tag : tags) {
       repository.put(new Part(tag + ".0", 0, 1), ByteString.copyFromUtf8(tag));
     }

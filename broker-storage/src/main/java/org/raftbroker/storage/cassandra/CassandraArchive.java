@@ -86,7 +86,7 @@ public final class CassandraArchive implements Archive {
    * level reject the archive. Blocks; idempotent.
    */
   public void raiseLevel(int level) {
-    var unused = connection.connected(); // fails unless the keyspace belongs to this cluster
+    var _ = connection.connected(); // fails unless the keyspace belongs to this cluster
     ArchiveException.join(change(schema -> schema.raise(level)));
   }
 
@@ -156,7 +156,7 @@ public final class CassandraArchive implements Archive {
         check(
             "privileges",
             schema -> {
-              var unused = schema.requireTables();
+              var _ = schema.requireTables();
               schema.requireOwner(
                   expected.archiveId(), expected.claim() != KeyspaceOwner.Claim.RECORDED);
               schema.requirePrivileges();

@@ -91,7 +91,7 @@ final class CommitLog extends NodeStateListenerBase {
               .handle((rows, failure) -> failure == null ? periodNanos(rows) : DEFAULT_NANOS)
               .toCompletableFuture());
     }
-    var unused =
+    var _ =
         CompletableFuture.allOf(periods.toArray(CompletableFuture[]::new))
             .thenRun(() -> learned(periods.stream().mapToLong(CompletableFuture::join).max()));
   }

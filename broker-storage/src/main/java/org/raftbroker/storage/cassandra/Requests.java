@@ -265,7 +265,7 @@ final class Requests {
       if (index >= items.size() || done.isDone()) {
         return;
       }
-      var unused =
+      var _ =
           send(what, System.nanoTime(), connected -> statement.apply(connected, items.get(index)))
               .whenComplete((rows, failure) -> {
                 if (failure != null) {

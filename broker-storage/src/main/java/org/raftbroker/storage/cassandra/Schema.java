@@ -110,7 +110,7 @@ record Schema(CassandraConfig config, CqlSession session) {
 
   /** Reads all checkpoints, whatever the version of the tables. Blocks. */
   List<LogPosition> positions(String archiveId) {
-    var unused = requireTables();
+    var _ = requireTables();
     if (!archiveId.isEmpty()) {
       requireOwner(archiveId, false);
     }
@@ -148,7 +148,7 @@ record Schema(CassandraConfig config, CqlSession session) {
    *     belongs to another cluster
    */
   void claim(String archiveId, boolean isNew, int level) {
-    var unused = requireTables();
+    var _ = requireTables();
     requireOwner(archiveId, true);
     boolean isOwned = owner() != null;
     if (isNew

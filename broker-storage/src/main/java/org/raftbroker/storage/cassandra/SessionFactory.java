@@ -57,7 +57,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     Path ca = config.caFile();
     if (ca != null) {
       ReloadingTls tls = new ReloadingTls(ca, config.credentials());
-      var unused = tls.context(); // load now, because the driver would hide file errors
+      var _ = tls.context(); // load now, because the driver would hide file errors
       builder.withSslEngineFactory(tls);
     }
     return builder.build();

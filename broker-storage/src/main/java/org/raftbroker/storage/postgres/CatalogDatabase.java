@@ -95,7 +95,7 @@ final class CatalogDatabase implements AutoCloseable {
 
   /** Migrates the tables to a feature level. The initial connection checks run first. */
   void migrate(int level) {
-    var unused = pool();
+    var _ = pool();
     try {
       schema.migrate(server(), level);
     } catch (FlywayException e) {

@@ -175,7 +175,7 @@ public final class PostgresCatalog implements Catalog {
       database.call(connection ->
           Sql.update(
               connection, "UPDATE cluster SET archive_id = ? WHERE archive_id IS NULL", archiveId));
-      var unused = isClaimedBy(archiveId); // another cluster may have claimed it first
+      var _ = isClaimedBy(archiveId); // another cluster may have claimed it first
     }
   }
 
@@ -380,7 +380,7 @@ public final class PostgresCatalog implements Catalog {
         return;
       }
       delete(connection, page.stream().filter(isObsolete).toList());
-      after = page.get(page.size() - 1).name();
+      after = page.getLast().name();
     }
   }
 

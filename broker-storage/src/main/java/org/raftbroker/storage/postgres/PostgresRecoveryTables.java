@@ -91,7 +91,7 @@ final class PostgresRecoveryTables implements RecoveryTables {
     String sql =
         "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
             + " shard = ? AND incarnation = ? AND archived_index = ?";
-    var unused =
+    var _ =
         database.call(connection ->
             Sql.update(
                 connection,

@@ -49,7 +49,7 @@ record BacklogRows(Database db, LongFunction<Subject> names) {
     }
     List<BacklogRange> archived = changes.archived();
     if (!archived.isEmpty()) {
-      long lastIndex = archived.get(archived.size() - 1).logIndex();
+      long lastIndex = archived.getLast().logIndex();
       for (byte[] key : db.keys(db.rows, key(archived.get(0).logIndex()), key(lastIndex + 1))) {
         batch.delete(key);
       }

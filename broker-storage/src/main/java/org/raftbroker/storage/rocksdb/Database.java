@@ -449,7 +449,7 @@ final class Database implements AutoCloseable {
     long bytes = compact(family, from, end);
     var levels = whileOpen("list", () -> db.getColumnFamilyMetaData(family)).levels();
     boolean hasTombstones =
-        levels.get(levels.size() - 1).files().stream()
+        levels.getLast().files().stream()
             .anyMatch(file ->
                 file.numDeletions() > 0
                     && Arrays.compareUnsigned(file.smallestKey(), end) < 0

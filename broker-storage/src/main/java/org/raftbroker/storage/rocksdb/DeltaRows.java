@@ -120,7 +120,7 @@ final class DeltaRows {
     absent.removeIf(subject -> isRecent(new CursorKey(epoch, subject)));
     if (!absent.isEmpty()) {
       byte[] first = rowKey(new CursorKey(epoch, subjects.get(0)));
-      byte[] last = rowKey(new CursorKey(epoch, subjects.get(subjects.size() - 1)));
+      byte[] last = rowKey(new CursorKey(epoch, subjects.getLast()));
       for (byte[] key : db.keys(db.rows, first, Arrays.copyOf(last, last.length + 1))) {
         absent.remove(Subject.accepted(Rows.text(key, 1)));
       }

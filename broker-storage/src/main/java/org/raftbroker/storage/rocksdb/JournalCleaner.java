@@ -65,7 +65,7 @@ final class JournalCleaner {
   }
 
   private long clean(List<Row> rows) throws RocksDBException {
-    JournalPosition next = rows.isEmpty() ? end : after(rows.get(rows.size() - 1));
+    JournalPosition next = rows.isEmpty() ? end : after(rows.getLast());
     List<Row> kept = new ArrayList<>();
     for (Row row : rows) {
       List<Range> ranges = retainedRanges(row);

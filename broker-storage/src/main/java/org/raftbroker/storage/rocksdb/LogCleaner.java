@@ -121,7 +121,7 @@ final class LogCleaner {
         runs.add(new ArrayList<>());
         leftBytes = maxBytes;
       }
-      runs.get(runs.size() - 1).add(file);
+      runs.getLast().add(file);
       leftBytes -= file.bytes;
     }
     return runs;

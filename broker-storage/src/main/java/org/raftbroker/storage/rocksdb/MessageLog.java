@@ -267,7 +267,7 @@ record MessageLog(Database db) {
     if (keys.size() < MIN_SCANNED_FRAMES) {
       return frames;
     }
-    byte[] last = keys.get(keys.size() - 1);
+    byte[] last = keys.getLast();
     long[] spareBytes = {0};
     db.scan(
         db.frames(),

@@ -238,11 +238,11 @@ public final class RocksShardStore implements AutoCloseable {
   private void skip(
       List<ShardView.ExpiringMessage> removedMessages, List<ShardView.ExpiringKeys> removedKeys) {
     if (!removedMessages.isEmpty()) {
-      ShardView.ExpiringMessage last = removedMessages.get(removedMessages.size() - 1);
+      ShardView.ExpiringMessage last = removedMessages.getLast();
       nextExpires = Rows.expiresKey(last.expiresAtMillis(), last.subjectNumber(), last.id());
     }
     if (!removedKeys.isEmpty()) {
-      nextForgets = Rows.forgetsKey(removedKeys.get(removedKeys.size() - 1));
+      nextForgets = Rows.forgetsKey(removedKeys.getLast());
     }
   }
 

@@ -500,7 +500,7 @@ final class PostgresCatalogTest {
       if (page.size() < 5) {
         break;
       }
-      after = read.get(read.size() - 1);
+      after = read.getLast();
     }
 
     Comparator<String> byBytes =

@@ -53,7 +53,7 @@ final class DeadRangesTest {
     List<Target> targets = ranges.targets();
 
     for (int done = 1; done <= targets.size(); done++) {
-      var unused = targets.get(done - 1).eraser().applyAsLong(0);
+      var _ = targets.get(done - 1).eraser().applyAsLong(0);
 
       assertThat(load().targets()).hasSize(targets.size() - done);
     }
@@ -66,7 +66,7 @@ final class DeadRangesTest {
     Target target = ranges.targets().get(0);
     add(1, 6, 9);
 
-    var unused = target.eraser().applyAsLong(8);
+    var _ = target.eraser().applyAsLong(8);
 
     assertThat(oldestIndexes()).containsExactly(9L);
   }

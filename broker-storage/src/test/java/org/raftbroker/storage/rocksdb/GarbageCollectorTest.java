@@ -314,7 +314,7 @@ final class GarbageCollectorTest {
       commands.accept(entry);
       entry.write();
     });
-    log.get(log.size() - 1).accept(store);
+    log.getLast().accept(store);
   }
 
   /** Continues with a copy of the files, which lacks the write buffers. */

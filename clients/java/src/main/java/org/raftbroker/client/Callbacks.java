@@ -34,16 +34,15 @@ final class Callbacks {
   <T> CompletableFuture<T> handOver(CompletableFuture<T> own, CompletableFuture<T> copy) {
     // The OpenTelemetry agent keeps its trace context in gRPC's. A fork has no deadline.
     Context caller = Context.current().fork();
-    var unused =
+    var _ =
         own.whenComplete((value, failure) ->
             add(
                 caller.wrap(() -> {
-                  var unusedResult =
+                  var _ =
                       failure == null ? copy.complete(value) : copy.completeExceptionally(failure);
                 })));
     // Unlike a dependent stage, allOf does not count as reading the result; see UnreadFailures.
-    var unusedToo =
-        CompletableFuture.allOf(copy).whenComplete((value, failure) -> own.cancel(false));
+    var _ = CompletableFuture.allOf(copy).whenComplete((value, failure) -> own.cancel(false));
     return copy;
   }
 

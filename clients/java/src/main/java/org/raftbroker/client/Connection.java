@@ -165,7 +165,7 @@ final class Connection extends Channel {
   }
 
   private Attempt newest() {
-    return attempts.get(attempts.size() - 1);
+    return attempts.getLast();
   }
 
   private void retire(Attempt attempt) {

@@ -105,16 +105,15 @@ public final class MessageStream implements AutoCloseable {
   }
 
   private MessageBatch takeFrame() throws InterruptedException {
-    Event event = events.take();
-    if (event instanceof Frame frame) {
-      refill();
-      onFrame.accept(frame.batch);
-      return frame.batch;
-    }
-    if (event instanceof End end) {
-      throw end.status.asRuntimeException(end.trailers);
-    }
-    throw new IllegalStateException("take was called before awaitInPlace");
+    return switch (events.take()) {
+      case Frame(MessageBatch batch) -> {
+        refill();
+        onFrame.accept(batch);
+        yield batch;
+      }
+      case End(Status status, Metadata trailers) -> throw status.asRuntimeException(trailers);
+      case InPlace _ -> throw new IllegalStateException("take was called before awaitInPlace");
+    };
   }
 
   @Override

@@ -151,7 +151,7 @@ final class PublishStream implements Sender.Link {
       }
       if (!isTickDue && !sender.isIdle()) {
         isTickDue = true;
-        var unused =
+        var _ =
             thread.schedule(
                 () -> handle(() -> isTickDue = false), Sender.TICK, TimeUnit.MILLISECONDS);
       }

@@ -143,7 +143,7 @@ public final class Publisher implements AutoCloseable {
 
   private synchronized CompletableFuture<Long> add(PublishStream.Pending pending) {
     pendingBytes += pending.bytes;
-    var unused = pending.id.whenComplete((id, failure) -> onFinished(pending));
+    var _ = pending.id.whenComplete((id, failure) -> onFinished(pending));
     CompletableFuture<Long> id = callbacks.handOver(pending.id, failures.new Receipt());
     if (++calls % PRUNE_INTERVAL == 0) {
       ids.removeIf(CompletableFuture::isDone);
@@ -177,9 +177,8 @@ public final class Publisher implements AutoCloseable {
       open = ids.toArray(CompletableFuture<?>[]::new);
     }
     CountDownLatch responded = new CountDownLatch(1);
-    var unused =
-        CompletableFuture.allOf(open).whenComplete((all, failure) -> responded.countDown());
-    var unusedToo = responded.await(nanos, TimeUnit.NANOSECONDS);
+    var _ = CompletableFuture.allOf(open).whenComplete((all, failure) -> responded.countDown());
+    var _ = responded.await(nanos, TimeUnit.NANOSECONDS);
   }
 
   /**

@@ -29,7 +29,7 @@ record UnaryCall<Q, A>(
   /** Converts a response. Unlike with {@code thenApply}, cancelling the result cancels the call. */
   static <A, R> CompletableFuture<R> map(CompletableFuture<A> response, Function<A, R> convert) {
     CompletableFuture<R> result = response.thenApply(convert);
-    var unused = result.whenComplete((value, failure) -> response.cancel(false));
+    var _ = result.whenComplete((value, failure) -> response.cancel(false));
     return result;
   }
 
@@ -45,7 +45,7 @@ record UnaryCall<Q, A>(
                 wrapped.getCause() instanceof BrokerClientException failure
                     ? CompletableFuture.completedFuture(recover.apply(failure))
                     : CompletableFuture.failedFuture(wrapped));
-    var unused = result.whenComplete((value, failure) -> response.cancel(false));
+    var _ = result.whenComplete((value, failure) -> response.cancel(false));
     return result;
   }
 
@@ -67,7 +67,7 @@ record UnaryCall<Q, A>(
     try {
       ClientCall<Q, A> call = nodes.channel(to).newCall(method, options);
       ClientCalls.asyncUnaryCall(call, request, new Response(to));
-      var unused =
+      var _ =
           response.whenComplete((value, failure) -> {
             if (failure != null) {
               call.cancel("the caller is no longer waiting", null);
@@ -92,7 +92,7 @@ record UnaryCall<Q, A>(
       Duration wait = search.next(failure);
       // The scheduled future can be ignored, because attempt() reports errors through the response
       // future.
-      var unused = timer.schedule(this::attempt, wait.toNanos(), TimeUnit.NANOSECONDS);
+      var _ = timer.schedule(this::attempt, wait.toNanos(), TimeUnit.NANOSECONDS);
     } catch (BrokerClientException e) {
       response.completeExceptionally(e);
     } catch (RejectedExecutionException e) {

@@ -359,7 +359,7 @@ public final class Worker implements AutoCloseable {
    */
   private synchronized Batches.@Nullable Run next(
       Batches.Run previous, Settlement outcome, Runnable interrupt) {
-    var unused = Thread.interrupted(); // clear an interrupt meant for the previous message
+    var _ = Thread.interrupted(); // clear an interrupt meant for the previous message
     long now = System.nanoTime();
     batches.finish(previous, outcome, now);
     Batches.Run run = start(now, interrupt);
@@ -454,7 +454,7 @@ public final class Worker implements AutoCloseable {
   private void later(Runnable task, Duration pause) {
 
     try {
-      var unused = timer.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);
+      var _ = timer.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);
     } catch (RejectedExecutionException clientIsClosed) {
       abort();
     }

@@ -31,7 +31,7 @@ final class ConnectionTest {
     try (FailingNode node = FailingNode.serving();
         ServerSocket proxy = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
         BrokerClient client = BrokerClient.connect("127.0.0.1:" + proxy.getLocalPort())) {
-      var unused =
+      var _ =
           threads.submit(() -> {
             for (long millis = firstMillis; ; millis = laterMillis) {
               forward(proxy.accept(), node, millis);
@@ -74,8 +74,8 @@ final class ConnectionTest {
             InetAddress.getLoopbackAddress(),
             Integer.parseInt(node.address().replaceAll(".*:", "")));
     sockets.addAll(List.of(client, server));
-    var unused = threads.submit(() -> client.getInputStream().transferTo(server.getOutputStream()));
-    var unusedToo =
+    var _ = threads.submit(() -> client.getInputStream().transferTo(server.getOutputStream()));
+    var _ =
         threads.submit(() -> {
           Thread.sleep(delayMillis); // simulates a slow handshake; waits for no event
           return server.getInputStream().transferTo(client.getOutputStream());

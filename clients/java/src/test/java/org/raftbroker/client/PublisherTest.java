@@ -18,7 +18,7 @@ final class PublisherTest {
     try (BrokerClient client = BrokerClient.connect("127.0.0.1:1")) {
       Publisher publisher = client.publisher();
       for (int i = 0; i < 100; i++) {
-        var unused = publisher.publish("a", ByteString.EMPTY);
+        var _ = publisher.publish("a", ByteString.EMPTY);
       }
 
       Thread.currentThread().interrupt();
@@ -64,7 +64,7 @@ final class PublisherTest {
   @Test
   void closingTheClientReportsItsUnreadFailures() {
     BrokerClient client = BrokerClient.connect("127.0.0.1:1");
-    var unused = client.publish("a", ByteString.EMPTY);
+    var _ = client.publish("a", ByteString.EMPTY);
 
     assertThatThrownBy(client::close).hasMessageStartingWith("1 of the publisher's");
     assertThatThrownBy(client.publish("a", ByteString.EMPTY)::join)

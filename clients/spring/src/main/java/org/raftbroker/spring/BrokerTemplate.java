@@ -147,7 +147,7 @@ public final class BrokerTemplate {
     }
     // allOf leaves a failure unread, so closing the client reports it even if the process exits
     // before this callback has run.
-    var unused =
+    var _ =
         CompletableFuture.allOf(id)
             .whenComplete((none, wrapped) -> {
               if (wrapped != null && !id.isCancelled()) {

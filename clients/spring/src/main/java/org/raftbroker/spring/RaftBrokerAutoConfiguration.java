@@ -55,7 +55,7 @@ public final class RaftBrokerAutoConfiguration {
     if (token != null) {
       client.token(() -> token);
     } else if (tokenFile != null) {
-      var unused = read(tokenFile); // fail at startup if the path is wrong
+      var _ = read(tokenFile); // fail at startup if the path is wrong
       client.token(() -> read(tokenFile));
     }
     return client.build();

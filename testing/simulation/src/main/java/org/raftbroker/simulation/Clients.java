@@ -180,7 +180,7 @@ final class Clients {
         Stream.generate(() -> message(subject.name(), Duration.ZERO))
             .limit(DataPath.RUN_MESSAGES + world.random.nextLong(-2, 8))
             .toList();
-    var unused =
+    var _ =
         cluster
             .call(operator, engine -> engine.shards.of(subject).publish(run))
             .thenAccept(outcome -> {
@@ -230,7 +230,7 @@ final class Clients {
   /** Publishes without retrying: after a failure, the messages may or may not exist. */
   private void publish(List<NewMessage> messages) {
     for (NewMessage message : messages) {
-      var unused =
+      var _ =
           cluster
               .call(operator, engine -> publishAt(engine, message))
               .thenAccept(outcome ->
@@ -246,7 +246,7 @@ final class Clients {
             ? engine.shards.get(engine.firstLayout.shardOf(message.subject()))
             : engine.shards.of(message.subject());
     CompletableFuture<Outcome> reply = shard.publish(List.of(message));
-    var unused =
+    var _ =
         reply.thenAccept(outcome ->
             operator.main.execute(() ->
                 cluster.checker.responded(engine.process, call, message.subject(), outcome.id(0))));
@@ -291,7 +291,7 @@ final class Clients {
   private void purge(String subject, long upToId) {
     world.trace("purge", subject, upToId);
     cluster.checker.purging(subject, upToId);
-    var unused =
+    var _ =
         cluster.call(
             operator,
             engine -> engine.shards.of(new Subject(subject)).purge(new Subject(subject), upToId));
@@ -300,17 +300,17 @@ final class Clients {
   void reserveIds() {
     Subject subject = new Subject("a.0");
     world.trace("reserve", subject);
-    var unused = cluster.call(operator, engine -> engine.shards.of(subject).reserve(subject, 3));
+    var _ = cluster.call(operator, engine -> engine.shards.of(subject).reserve(subject, 3));
   }
 
   void pauseGroup() {
     String group = world.anyOf(groups);
     world.trace("pause", group);
-    var unused = cluster.call(operator, engine -> setPaused(engine, group, true));
+    var _ = cluster.call(operator, engine -> setPaused(engine, group, true));
     operator.main.schedule(
         world.between(100, 3_000),
         () -> {
-          var unusedToo = cluster.call(operator, engine -> setPaused(engine, group, false));
+          var _ = cluster.call(operator, engine -> setPaused(engine, group, false));
         });
   }
 
@@ -324,7 +324,7 @@ final class Clients {
 
   /** Removes dead letters to unblock their subjects. */
   private void removeDeadLetters(String name) {
-    var unused =
+    var _ =
         cluster.call(
             operator,
             engine ->
@@ -337,7 +337,7 @@ final class Clients {
                             .deadLetters(group, SubjectId.getDefaultInstance(), 100)
                             .thenAccept(letters ->
                                 letters.forEach(letter -> {
-                                  var unusedToo =
+                                  var _ =
                                       engine.groups.apply(
                                           group,
                                           Step.of(

@@ -92,7 +92,7 @@ final class Cluster implements AutoCloseable {
   SimulatedRaft splitOff() {
     logs.add(pendingShardLogs.remove());
     onSplit.run();
-    return logs.get(logs.size() - 1);
+    return logs.getLast();
   }
 
   RocksShardStore copy(RocksShardStore parent, Node node, int shard) {

@@ -144,8 +144,8 @@ final class Engine
     }
     for (ReplicatedShard shard : shards.all()) {
       Splitter splitter = new Splitter(shard, shards);
-      var unused = splitter.splitIfNext(cluster.targetShards, Map.of());
-      var unusedToo = splitter.pruneSome();
+      var _ = splitter.splitIfNext(cluster.targetShards, Map.of());
+      var _ = splitter.pruneSome();
     }
   }
 
@@ -154,7 +154,7 @@ final class Engine
       if (cluster.world.nanos() >= cluster.finalizeAtNanos
           && shard.status().leads()
           && shard.reader().level() < FeatureLevel.supported()) {
-        var unused = shard.writer().propose(Command.raiseLevel(FeatureLevel.supported()));
+        var _ = shard.writer().propose(Command.raiseLevel(FeatureLevel.supported()));
       }
     }
   }
@@ -162,7 +162,7 @@ final class Engine
   private void removeExpired() {
     for (ReplicatedShard shard : shards.all()) {
       if (shard.status().leads() && shard.reader().hasRemovable(node.millis())) {
-        var unused = shard.writer().propose(Command.expire(100));
+        var _ = shard.writer().propose(Command.expire(100));
       }
     }
   }

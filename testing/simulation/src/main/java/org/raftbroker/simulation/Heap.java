@@ -46,7 +46,7 @@ final class Heap {
     Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
     List<@Nullable Object> found = new ArrayList<>(List.of(root));
     while (!found.isEmpty()) {
-      Object next = found.remove(found.size() - 1);
+      Object next = found.removeLast();
       if (next == null || !seen.add(next)) {
         continue;
       }

@@ -93,12 +93,12 @@ final class Network {
         new Connection(
             from, to, () -> response.completeExceptionally(new IOException("connection reset")));
     connection.toServer(() -> {
-      var unused =
+      var _ =
           call.get()
               .whenComplete((result, failure) ->
                   connection.toClient(() -> {
                     connections.remove(connection);
-                    var unusedToo =
+                    var _ =
                         failure == null
                             ? response.complete(result)
                             : response.completeExceptionally(failure);

@@ -41,7 +41,7 @@ final class SimulatedReceiver {
             .setSession(world.random.nextLong())
             .setConcurrency(2)
             .build();
-    var unused =
+    var _ =
         cluster
             .call(
                 process,
@@ -104,7 +104,7 @@ final class SimulatedReceiver {
           }
         };
     loop.schedule(ofSeconds(1), () -> client.end(null));
-    var unused =
+    var _ =
         engine
             .groups
             .get(group)
@@ -113,7 +113,7 @@ final class SimulatedReceiver {
                   Relay relay =
                       new Relay(engine.observedLeaders(), loop, worker, found.id(), true, client);
                   relay.start();
-                  var unusedToo = received.thenRunAsync(relay::close, loop);
+                  var _ = received.thenRunAsync(relay::close, loop);
                 },
                 loop);
     return received;
@@ -130,7 +130,7 @@ final class SimulatedReceiver {
         () -> {
           cluster.checker.releasing(group, "receiver", lease);
           cluster.checker.settling(group, ack);
-          var unused =
+          var _ =
               cluster
                   .call(
                       process,

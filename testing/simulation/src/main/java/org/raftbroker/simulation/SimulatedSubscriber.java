@@ -115,9 +115,9 @@ final class SimulatedSubscriber {
       connection.toServer(() -> {
         CompletableFuture<Runnable> cancel = subscribe(from);
         connection.onEndAtServer(() -> {
-          var unused = cancel.thenAccept(Runnable::run);
+          var _ = cancel.thenAccept(Runnable::run);
         });
-        var unused =
+        var _ =
             cancel.whenComplete((begun, failure) -> {
               if (failure != null) {
                 connection.close();

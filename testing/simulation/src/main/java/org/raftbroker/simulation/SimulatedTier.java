@@ -106,10 +106,10 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     if (process.isRunning()
         && shard.status().leads()
         && shard.reader().level() < FeatureLevel.ISOLATION) {
-      var unused = shard.writer().propose(Command.raiseLevel(FeatureLevel.ISOLATION));
+      var _ = shard.writer().propose(Command.raiseLevel(FeatureLevel.ISOLATION));
     } else if (process.isRunning() && shard.status().servesLocally()) {
       waitNanos = tier.step();
-      var unused = Thread.interrupted(); // clear the flag set by a simulated kill
+      var _ = Thread.interrupted(); // clear the flag set by a simulated kill
     }
     if (process.isAlive()) {
       world.after(

@@ -328,7 +328,7 @@ final class SimulatedWorker {
         }
       });
       connection.toServer(() -> {
-        var unused =
+        var _ =
             engine
                 .groups
                 .get(stated.getGroup())

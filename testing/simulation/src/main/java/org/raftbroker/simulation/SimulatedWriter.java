@@ -54,7 +54,7 @@ final class SimulatedWriter {
             .streams
             .acknowledgedIds(SubjectPattern.only(subject))
             .getOrDefault(subject.name(), 0L);
-    var unused =
+    var _ =
         cluster
             .call(reader.process, engine -> engine.shards.of(subject).reads().last(subject))
             .thenAccept(last ->
@@ -76,7 +76,7 @@ final class SimulatedWriter {
                 Publisher.NONE)
             .followedBy(Stream.generate(this::event).limit(world.random.nextInt(4)).toList());
     cluster.streams.appending(append);
-    var unused =
+    var _ =
         cluster
             .call(reader.process, engine -> engine.shards.of(subject).publish(List.of(append)))
             .whenComplete(

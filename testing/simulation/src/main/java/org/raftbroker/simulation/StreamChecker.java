@@ -41,7 +41,7 @@ final class StreamChecker {
 
   private void committed(NewMessage append, List<StoredMessage> stored) {
     long firstId = stored.get(0).id();
-    long lastId = stored.get(stored.size() - 1).id();
+    long lastId = stored.getLast().id();
     List<ByteString> bodies =
         Stream.concat(Stream.of(append), append.rest().stream()).map(NewMessage::body).toList();
     Violation.unless(

@@ -55,7 +55,7 @@ final class PublishLatencyTest {
     ReplicatedShard shard = node.engine().shards.all().get(cluster.first.shardOf(SUBJECT));
     var message =
         NewMessages.of(SUBJECT, ByteString.copyFromUtf8("m" + published++), 0, Map.of(), null);
-    var unused =
+    var _ =
         shard
             .publish(List.of(message))
             .thenRun(() ->

@@ -93,7 +93,7 @@ final class BacklogAges {
     if (shared == null) {
       threads.execute(() -> {
         wanted.remove(group.epoch());
-        var unused =
+        var _ =
             task.track(() -> measure(group)).whenComplete((done, failure) -> own.complete(null));
       });
     }
@@ -102,7 +102,7 @@ final class BacklogAges {
 
   private void measureAll() {
     Queue<Group> groups = new ArrayDeque<>();
-    var unused =
+    var _ =
         task.track(
                 () -> {
                   if (shard.status().leads()) {
@@ -128,7 +128,7 @@ final class BacklogAges {
     Group next = groups.poll();
     if (next != null) {
       long beginNanos = threads.nanoTime();
-      var unused =
+      var _ =
           CompletableFuture.completedFuture(next)
               .thenCompose(this::measure)
               .whenComplete((done, thrown) ->

@@ -49,7 +49,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     Runnable respond =
         () -> {
           try {
-            var unused =
+            var _ =
                 find(request)
                     .thenAccept(found -> response.complete(found.build()))
                     .exceptionally(failure -> {
@@ -75,7 +75,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
   private void enqueue(
       GroupRequest request, Runnable respond, CompletableFuture<GroupResponse> response) {
     String lane = request.getQueryCase() + " " + tenantOf(reader().group(request.getGroup()));
-    var unused =
+    var _ =
         queues
             .queries
             .supply(

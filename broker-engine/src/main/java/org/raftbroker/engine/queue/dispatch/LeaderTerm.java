@@ -211,8 +211,7 @@ final class LeaderTerm {
    */
   <T extends @Nullable Object> void when(
       CompletableFuture<T> future, BiConsumer<@Nullable T, @Nullable Throwable> then) {
-    var unused =
-        future.whenComplete((result, failure) -> execute(() -> then.accept(result, failure)));
+    var _ = future.whenComplete((result, failure) -> execute(() -> then.accept(result, failure)));
   }
 
   void later(Duration delay, Runnable task) {

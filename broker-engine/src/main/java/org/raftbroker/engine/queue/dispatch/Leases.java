@@ -328,7 +328,7 @@ final class Leases {
       boolean follows =
           leases.isEmpty()
               ? lease.getId() <= queue.cursor.reach(cursors.group())
-              : lease.getId() == leases.get(leases.size() - 1).getId() + 1;
+              : lease.getId() == leases.getLast().getId() + 1;
       if (open == null
           || !follows
           || !queue.isFree(lease.getId())

@@ -131,27 +131,30 @@ public final class PatternDelivery {
   }
 
   private CompletableFuture<PatternPosition> position(Start start) {
-    if (start instanceof Start.FromPosition resumed) {
-      PatternPosition position = decode(resumed.position());
-      // If the position has more shards than the local layout, query the shards, because the node
-      // that issued the position may have learned of a split first.
-      return position.getShardsCount() <= shards.layout().count()
-          ? completedFuture(position)
-          : newest().thenApply(now -> withoutUndoneSplits(position, now.getShardsCount()));
-    }
-    if (start instanceof Start.FromId) {
-      throw new BrokerException(
-          Reason.START_INVALID,
-          "from_id requires a single subject; start a pattern subscription from new"
-              + " messages, the earliest message, a time or a position",
-          Map.of("field", "from_id"));
-    }
-    if (start instanceof Start.New) {
-      return newest();
-    }
-    ShardPosition atTime =
-        PatternReader.toProto(
-            JournalPosition.at(start instanceof Start.FromTime time ? time.millis() : 0));
+    return switch (start) {
+      case Start.New _ -> newest();
+      case Start.Earliest _ -> atTime(0);
+      case Start.FromTime from -> atTime(from.millis());
+      case Start.FromPosition from -> resumed(decode(from.position()));
+      case Start.FromId _ ->
+          throw new BrokerException(
+              Reason.START_INVALID,
+              "from_id requires a single subject; start a pattern subscription from new"
+                  + " messages, the earliest message, a time or a position",
+              Map.of("field", "from_id"));
+    };
+  }
+
+  private CompletableFuture<PatternPosition> resumed(PatternPosition position) {
+    // If the position has more shards than the local layout, query the shards, because the node
+    // that issued the position may have learned of a split first.
+    return position.getShardsCount() <= shards.layout().count()
+        ? completedFuture(position)
+        : newest().thenApply(now -> withoutUndoneSplits(position, now.getShardsCount()));
+  }
+
+  private CompletableFuture<PatternPosition> atTime(long millis) {
+    ShardPosition atTime = PatternReader.toProto(JournalPosition.at(millis));
     return completedFuture(
         PatternPosition.newBuilder()
             .addAllShards(Collections.nCopies(shards.layout().count(), atTime))

@@ -140,7 +140,7 @@ public final class PatternSubscription {
   /** Runs beside the reads, so that a subscription works without a quorum. */
   private void findTarget() {
     if (whom != For.CLIENT && !closed) {
-      var unused = patterns.newest().whenCompleteAsync(this::onTarget, outbound.executor());
+      var _ = patterns.newest().whenCompleteAsync(this::onTarget, outbound.executor());
     }
   }
 
@@ -231,7 +231,7 @@ public final class PatternSubscription {
                     .thenAcceptAsync(
                         response -> finishRead(request, range, () -> send(shard, response)),
                         outbound.executor());
-    var unused =
+    var _ =
         patterns
             .retry(() -> patterns.limit(pattern, request, delivery))
             .exceptionally(failure -> {

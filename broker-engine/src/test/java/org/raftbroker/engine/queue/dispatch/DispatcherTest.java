@@ -1348,7 +1348,7 @@ final class DispatcherTest {
       List<Lease> order = new ArrayList<>();
       while (order.size() < messages) {
         order.add(next());
-        send(order.get(order.size() - 1), ACK);
+        send(order.getLast(), ACK);
       }
       while (inFlight > 0) {
         assertThat(verdict()).isEqualTo(SettleStatus.SETTLED);

@@ -48,7 +48,7 @@ final class ReplayTest {
 
   @AfterEach
   void close() {
-    var unused = subscription.thenAccept(PatternSubscription::cancel);
+    var _ = subscription.thenAccept(PatternSubscription::cancel);
     reader.close();
     leader.close();
   }
@@ -105,7 +105,7 @@ final class ReplayTest {
   /** Returns the number of finished reads. The client becomes ready whenever the loop is idle. */
   private int receiveAll() throws InterruptedException {
     int reads = 0;
-    while (!received.contains(SUBJECTS.get(SUBJECTS.size() - 1))) {
+    while (!received.contains(SUBJECTS.getLast())) {
       Runnable result = loop.poll(20, TimeUnit.MILLISECONDS);
       if (result == null) {
         isReady = true;

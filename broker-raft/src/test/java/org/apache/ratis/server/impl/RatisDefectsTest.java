@@ -120,7 +120,7 @@ class RatisDefectsTest {
   void promotesEmptyLearnerWhoseAppenderFailed() throws IOException {
     ratis.becomeLeader();
     RaftPeer learner = StockRatis.peer("learner");
-    var unused =
+    var _ =
         ratis
             .division()
             .setConfigurationAsync(

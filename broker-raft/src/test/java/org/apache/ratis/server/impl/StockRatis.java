@@ -167,7 +167,7 @@ final class StockRatis implements AutoCloseable {
   /** Makes a server with an empty log the leader, with entries 0 and 1 committed. */
   void becomeLeader() throws IOException {
     append(0, 1);
-    var unused =
+    var _ =
         server.startLeaderElection(
             StartLeaderElectionRequestProto.newBuilder()
                 .setServerRequest(header())

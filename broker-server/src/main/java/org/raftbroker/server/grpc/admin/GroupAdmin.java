@@ -128,7 +128,7 @@ record GroupAdmin(GroupService groups) {
           }
           return found.size() < SubjectAdmin.MAX_PAGE_SIZE
               ? completedFuture(page.build())
-              : list(caller, found.get(found.size() - 1).getName(), pageSize, page);
+              : list(caller, found.getLast().getName(), pageSize, page);
         });
   }
 

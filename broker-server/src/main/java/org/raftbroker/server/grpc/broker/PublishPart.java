@@ -86,7 +86,7 @@ final class PublishPart implements PublishResults {
       PublishFence fence,
       Consumer<PublishPart> onComplete) {
     isComplete = false;
-    var unused =
+    var _ =
         node.observe(caller, shard, messages, arrivedNanos, shard.publish(messages, fence))
             .whenComplete((result, cause) -> {
               complete(result, cause, fence);

@@ -85,7 +85,7 @@ record SubscribeHandler(
       }
       // On success, the stream must be opened synchronously, before the subscription can send or
       // end.
-      var unused =
+      var _ =
           future
               .thenAccept(this::onEstablished)
               .exceptionallyAsync(this::onRejected, outbound.executor());

@@ -129,7 +129,7 @@ abstract class WorkerCall<Q> extends ServerCall.Listener<Request<Q>> {
 
   /** Runs a step with a future's result on the event loop, or ends the call with its failure. */
   final <T> void await(CompletableFuture<T> future, Consumer<T> step) {
-    var unused =
+    var _ =
         future.whenCompleteAsync(
             (result, failure) ->
                 unlessClosed(() -> {

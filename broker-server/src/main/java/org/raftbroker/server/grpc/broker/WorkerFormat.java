@@ -151,7 +151,7 @@ public final class WorkerFormat {
           "invalid lease with ID %s and attempt %s; send the lease exactly as it was delivered"
               .formatted(lease.getId(), lease.getAttempt()));
     }
-    var unused = new Subject(lease.getSubject());
+    var _ = new Subject(lease.getSubject());
     return lease;
   }
 

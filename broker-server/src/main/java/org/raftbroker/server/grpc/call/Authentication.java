@@ -65,7 +65,7 @@ public record Authentication(
           meter.setRetained(0);
           return start(caller, call, headers, next);
         });
-    var unused = caller.whenCompleteAsync((known, rejection) -> waiting.start(), loops.current());
+    var _ = caller.whenCompleteAsync((known, rejection) -> waiting.start(), loops.current());
     return waiting;
   }
 

@@ -60,7 +60,7 @@ public record HealthWatch(EventLoops loops) implements ServerInterceptor {
       super.sendMessage(response);
       if (((HealthCheckResponse) response).getStatus() == ServingStatus.NOT_SERVING) {
         isEnding = true;
-        var unused =
+        var _ =
             loop.schedule(
                 () -> close(NOT_SERVING, new Metadata()), DELAY_SECONDS, TimeUnit.SECONDS);
       }

@@ -245,7 +245,7 @@ public record UnaryHandler<Q, A>(
       }
       isRunning = true;
       // The callback does not throw, so the future that whenComplete returns can be ignored.
-      var unused = future.whenComplete(this);
+      var _ = future.whenComplete(this);
     }
 
     /** Gives up the call's permit, and admits the call again once its cost is paid. */

@@ -269,7 +269,7 @@ final class NatsServers implements Servers {
             .maxAckPending(MAX_UNACKNOWLEDGED)
             .build();
     for (int server = 0; server < COUNT; server++) {
-      var unused =
+      var _ =
           connect(url(server))
               .getStreamContext(STREAM)
               .createOrUpdateConsumer(queue)

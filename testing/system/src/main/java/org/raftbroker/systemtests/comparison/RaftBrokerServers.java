@@ -208,7 +208,7 @@ final class RaftBrokerServers implements Servers {
     for (int server = 0; server < COUNT; server++) {
       BrokerClient client = connect(server);
       workers.add(client);
-      var unused =
+      var _ =
           client.consume(
               WorkerOptions.of(group)
                   .withConcurrency(MAX_UNACKNOWLEDGED / COUNT)
@@ -235,7 +235,7 @@ final class RaftBrokerServers implements Servers {
   private static void read(Subscription subscription, Runnable onMessage) {
     try {
       while (true) {
-        var unused = subscription.next();
+        var _ = subscription.next();
         onMessage.run();
       }
     } catch (BrokerClientException e) {

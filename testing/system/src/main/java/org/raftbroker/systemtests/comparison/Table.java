@@ -89,7 +89,7 @@ public final class Table {
   }
 
   private String conditions() {
-    Turn last = results.turns().get(results.turns().size() - 1);
+    Turn last = results.turns().getLast();
     String missing =
         Stream.of(Contender.NATS, Contender.NATS_DEFAULT)
             .filter(contender -> !results.contenders().contains(contender))

@@ -24,7 +24,7 @@ final class WorkQueue {
       CompletableFuture<Boolean> handled = new CompletableFuture<>();
       pending.put(number, handled);
       ByteBuffer.wrap(body).putLong(number);
-      var unused =
+      var _ =
           publisher
               .publish(PREFIX + subject.substring(WorkloadRun.SUBJECTS.length()), body, key)
               .whenComplete((response, failure) -> {

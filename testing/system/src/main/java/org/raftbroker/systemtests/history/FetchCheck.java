@@ -33,48 +33,51 @@ final class FetchCheck {
 
   private void check(FetchCall fetch) {
     Received held = log.byId(fetch.id());
-    if (fetch.response() instanceof FetchCall.Found found) {
-      if (held == null) {
-        add(
-            Finding.Kind.LOST,
-            fetch.id(),
-            fetch.node()
-                + " once returned "
-                + found.message()
-                + ", which "
-                + log.node()
-                + " lacks");
-      } else if (!held.sameAs(found.message())) {
-        add(
-            Finding.Kind.ALTERED,
-            fetch,
-            fetch.node() + " returned " + found.message() + ", " + log.node() + " has " + held);
+    switch (fetch.response()) {
+      case FetchCall.Found found -> {
+        if (held == null) {
+          add(
+              Finding.Kind.LOST,
+              fetch.id(),
+              fetch.node()
+                  + " once returned "
+                  + found.message()
+                  + ", which "
+                  + log.node()
+                  + " lacks");
+        } else if (!held.sameAs(found.message())) {
+          add(
+              Finding.Kind.ALTERED,
+              fetch,
+              fetch.node() + " returned " + found.message() + ", " + log.node() + " has " + held);
+        }
       }
-    } else if (fetch.response() instanceof FetchCall.Absent absent) {
-      boolean known = fetch.id() <= highestKnownBefore(fetch.invokedAtNanos());
-      boolean wrong =
-          switch (absent.reason()) {
-            case "ID_NOT_PUBLISHED" -> known;
-            case "ID_RESERVED" -> held != null;
-            default -> true; // test messages never expire
-          };
-      if (wrong) {
-        add(
-            Finding.Kind.STALE_READ,
-            fetch,
-            "fetch of id "
-                + fetch.id()
-                + " at "
-                + fetch.node()
-                + " answered "
-                + absent.reason()
-                + ", though it was "
-                + (known ? "known" : "not known")
-                + " before and "
-                + (held == null ? "has no message" : "is " + held));
+      case FetchCall.Absent absent -> {
+        boolean known = fetch.id() <= highestKnownBefore(fetch.invokedAtNanos());
+        boolean wrong =
+            switch (absent.reason()) {
+              case "ID_NOT_PUBLISHED" -> known;
+              case "ID_RESERVED" -> held != null;
+              default -> true; // test messages never expire
+            };
+        if (wrong) {
+          add(
+              Finding.Kind.STALE_READ,
+              fetch,
+              "fetch of id "
+                  + fetch.id()
+                  + " at "
+                  + fetch.node()
+                  + " answered "
+                  + absent.reason()
+                  + ", though it was "
+                  + (known ? "known" : "not known")
+                  + " before and "
+                  + (held == null ? "has no message" : "is " + held));
+        }
       }
-    } else if (fetch.response() instanceof FetchCall.Failed failed) {
-      findings.checkStatus(history.subject(), "fetch at " + fetch.node(), failed.status());
+      case FetchCall.Failed failed ->
+          findings.checkStatus(history.subject(), "fetch at " + fetch.node(), failed.status());
     }
   }
 

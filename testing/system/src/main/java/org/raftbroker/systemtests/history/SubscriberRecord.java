@@ -64,7 +64,7 @@ public final class SubscriberRecord {
 
   /** Returns the ID to resume from; 0 if nothing was delivered yet. */
   public synchronized long nextId() {
-    return deliveries.isEmpty() ? 0 : deliveries.get(deliveries.size() - 1).id() + 1;
+    return deliveries.isEmpty() ? 0 : deliveries.getLast().id() + 1;
   }
 
   public synchronized int size() {

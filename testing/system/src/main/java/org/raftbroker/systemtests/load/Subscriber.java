@@ -6,7 +6,6 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -148,7 +147,7 @@ public final class Subscriber implements AutoCloseable {
 
   /** Schedules a task. Tasks never throw, because a call reports failures to its listener. */
   private void after(Duration delay, Runnable step) {
-    Future<?> unused = timer.schedule(step, delay.toNanos(), TimeUnit.NANOSECONDS);
+    var _ = timer.schedule(step, delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private final class Connection extends ClientCall.Listener<MessageResponse> {

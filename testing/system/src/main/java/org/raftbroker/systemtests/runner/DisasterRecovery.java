@@ -182,7 +182,7 @@ final class DisasterRecovery {
                   "n" + n + " is ready, and reports the lost shard",
                   () -> cluster.node(n).readiness().matches("(?s).*\"ready\":true.*leader.*")));
     }
-    report.print(brokerServer(survivors.get(survivors.size() - 1), "--force-new-cluster", "--yes"));
+    report.print(brokerServer(survivors.getLast(), "--force-new-cluster", "--yes"));
     for (int n : survivors) {
       cluster.node(n).kill();
       cluster.node(n).start();

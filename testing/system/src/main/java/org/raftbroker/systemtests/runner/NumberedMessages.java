@@ -54,7 +54,7 @@ final class NumberedMessages {
   void publishNext(Publisher publisher) throws InterruptedException {
     requireNoFailure();
     int number = nextNumber();
-    var unused =
+    var _ =
         publisher
             .publish(subject(number), body(number))
             .whenComplete((id, error) -> {

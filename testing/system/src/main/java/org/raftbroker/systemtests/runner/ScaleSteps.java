@@ -105,7 +105,7 @@ final class ScaleSteps {
     if (backup.exitValue() != 0) {
       throw new IllegalStateException("the backup failed: " + String.join("\n", output));
     }
-    var result = JsonParser.parseString(output.get(output.size() - 1)).getAsJsonObject();
+    var result = JsonParser.parseString(output.getLast()).getAsJsonObject();
     return new Cost(since(began), result.get("sentBytes").getAsLong(), changedBytes);
   }
 

@@ -48,7 +48,7 @@ final class Schedule {
       CompletionService<Step.Lane> lanes = new ExecutorCompletionService<>(threads);
       List<Step.Lane> overlapping = List.of(Step.Lane.BROKERS, Step.Lane.BACKGROUND);
       for (Step.Lane lane : overlapping) {
-        var unused = lanes.submit(() -> runLane(lane, testbed)); // the result is collected below
+        var _ = lanes.submit(() -> runLane(lane, testbed)); // the result is collected below
       }
       for (int i = 0; i < overlapping.size(); i++) {
         lanes.take().get();

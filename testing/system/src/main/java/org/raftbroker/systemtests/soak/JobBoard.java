@@ -33,7 +33,7 @@ public final class JobBoard {
   }
 
   void markDone(int job) {
-    int unused = (int) INTS.getAndBitwiseOr(memory, offset(job), bit(job));
+    var _ = (int) INTS.getAndBitwiseOr(memory, offset(job), bit(job));
   }
 
   boolean isDone(int job) {

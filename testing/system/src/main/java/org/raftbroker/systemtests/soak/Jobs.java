@@ -59,7 +59,7 @@ public final class Jobs {
       random.nextBytes(body);
       ByteBuffer.wrap(body).putInt(job);
       open.add(job);
-      var unused =
+      var _ =
           publisher
               .publish("jobs." + job, ByteString.copyFrom(body))
               .exceptionally(failure -> {

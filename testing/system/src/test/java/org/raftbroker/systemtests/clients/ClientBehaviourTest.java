@@ -817,7 +817,7 @@ class ClientBehaviourTest {
     List<String> names = numbered(subject + ".%03d", 150);
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     names.forEach(name -> batch.addMessagesBuilder().setSubject(name));
-    var unused = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
+    var _ = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
 
     assertThat(client.ask("list", subject)).isEqualTo(String.join(",", names));
   }
@@ -984,7 +984,7 @@ class ClientBehaviourTest {
           .setSubject(group + "." + name)
           .setBody(ByteString.copyFromUtf8(body));
     }
-    var unused = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
+    var _ = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
   }
 
   private String receive(int max) {
@@ -1004,7 +1004,7 @@ class ClientBehaviourTest {
     var change =
         ChangeAccessRequest.newBuilder()
             .setSetTenant(quotas.setName(group).addSubjects(group + ".>"));
-    var unused = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
+    var _ = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
   }
 
   private void assertStoredInOrder(String name, int count) throws InterruptedException {

@@ -169,7 +169,7 @@ class QuickstartTest {
   }
 
   private static void requireFullSystem() {
-    var unused = Envoy.programOrSkip();
+    var _ = Envoy.programOrSkip();
     Program.requireOrSkip("testing/install-tools", "serf", "prometheus", "promtool");
   }
 

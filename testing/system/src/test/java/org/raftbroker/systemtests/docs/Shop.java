@@ -45,7 +45,7 @@ final class Shop implements AutoCloseable {
     WorkerOptions options = WorkerOptions.of("billing").withConcurrency(4);
     workers = List.of(client.consume(options, this::bill), client.consume(options, this::bill));
     stock = client.subscribe(STOCK, StartAt.earliest());
-    var unused =
+    var _ =
         customers.scheduleAtFixedRate(
             () -> check(CompletableFuture.runAsync(this::order, Runnable::run)),
             0,
@@ -97,7 +97,7 @@ final class Shop implements AutoCloseable {
   }
 
   private void check(CompletableFuture<?> call) {
-    var unused =
+    var _ =
         call.whenComplete((result, error) -> {
           if (error != null) {
             failure.completeExceptionally(error);

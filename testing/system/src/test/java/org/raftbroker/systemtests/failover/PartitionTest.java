@@ -152,7 +152,7 @@ class PartitionTest {
               "g", GroupSettings.newBuilder().addSubjects("ledger").setMaxBatchSize(100).build())
           .join();
       IntStream.range(0, 100).forEach(i -> elsewhere.publish("ledger", ByteString.EMPTY).join());
-      var unused = atLeader.consume(WorkerOptions.of("g"), handler);
+      var _ = atLeader.consume(WorkerOptions.of("g"), handler);
       await().atMost(TIMEOUT).until(() -> !started.isEmpty());
       unused = elsewhere.consume(WorkerOptions.of("g"), handler);
 

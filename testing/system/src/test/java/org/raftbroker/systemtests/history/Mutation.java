@@ -96,7 +96,7 @@ enum Mutation {
     boolean apply(RandomHistory h, Random random) {
       List<Wanted> once = acknowledged(h).stream().filter(w -> w.tries().size() == 1).toList();
       Wanted first = once.get(0);
-      Wanted last = once.get(once.size() - 1);
+      Wanted last = once.getLast();
       Try early = first.tries().get(0);
       Try late = last.tries().get(0);
       if (early.to() >= late.from()) {
@@ -120,7 +120,7 @@ enum Mutation {
     boolean apply(RandomHistory h, Random random) {
       List<Wanted> acknowledged = acknowledged(h);
       Wanted thief = acknowledged.get(random.nextInt(acknowledged.size() - 1));
-      Wanted owner = acknowledged.get(acknowledged.size() - 1);
+      Wanted owner = acknowledged.getLast();
       int at = thief.tries().size() - 1;
       thief.tries().set(at, thief.tries().get(at).withId(owner.tries().get(0).id()));
       return true;
@@ -130,7 +130,7 @@ enum Mutation {
     @Override
     boolean apply(RandomHistory h, Random random) {
       Wanted victim = pick(acknowledged(h), random);
-      long id = victim.tries().get(victim.tries().size() - 1).id();
+      long id = victim.tries().getLast().id();
       h.reservations.add(new Reserved(1, 0, Long.MAX_VALUE - 1, id));
       return true;
     }
@@ -182,7 +182,7 @@ enum Mutation {
       if (stream == null) {
         return false;
       }
-      stream.deliveries().remove(stream.deliveries().size() - 1);
+      stream.deliveries().removeLast();
       return true;
     }
   },
@@ -253,7 +253,7 @@ enum Mutation {
     @Override
     boolean apply(RandomHistory h, Random random) {
       Wanted victim = pick(acknowledged(h), random);
-      Try acknowledgedTry = victim.tries().get(victim.tries().size() - 1);
+      Try acknowledgedTry = victim.tries().getLast();
       h.fetches.add(
           new FetchCall(
               h.node(),
@@ -302,12 +302,12 @@ enum Mutation {
   abstract boolean apply(RandomHistory h, Random random);
 
   private static List<Wanted> acknowledged(RandomHistory h) {
-    return h.wanted.stream().filter(w -> w.tries().get(w.tries().size() - 1).id() > 0).toList();
+    return h.wanted.stream().filter(w -> w.tries().getLast().id() > 0).toList();
   }
 
   /** Returns the position of the acknowledged copy. */
   private static long indexOf(List<Received> log, Wanted message) {
-    long id = message.tries().get(message.tries().size() - 1).id();
+    long id = message.tries().getLast().id();
     return log.stream().takeWhile(m -> m.id() != id).count();
   }
 
@@ -325,7 +325,7 @@ enum Mutation {
 
   private static void append(RandomHistory h, ByteString body) {
     for (List<Received> log : h.logByNode.values()) {
-      Received last = log.get(log.size() - 1);
+      Received last = log.getLast();
       log.add(new Received(last.id() + 1, body, last.publishedAtMillis(), 0, 0, last.atNanos()));
       RandomHistory.relink(log);
     }

@@ -116,7 +116,7 @@ final class RandomHistory {
   }
 
   private long append(ByteString body) {
-    Received before = log.isEmpty() ? null : log.get(log.size() - 1);
+    Received before = log.isEmpty() ? null : log.getLast();
     long id = ++lastId;
     log.add(
         new Received(

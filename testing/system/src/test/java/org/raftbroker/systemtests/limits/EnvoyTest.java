@@ -420,7 +420,7 @@ class EnvoyTest {
   void tenantQuotaLimitsALibraryClientWithoutAuthentication(LocalCluster cluster) throws Exception {
     var tenant = Tenant.newBuilder().setName("envoy").addSubjects("envoy.quota.>");
     var change = ChangeAccessRequest.newBuilder().setSetTenant(tenant.setMessagesPerSecond(5));
-    var unused = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
+    var _ = cluster.client(1).admin(TIMEOUT).changeAccess(change.build());
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of());
         BrokerClient client =
             BrokerClient.builder(envoy.uri("").getAuthority())
@@ -534,7 +534,7 @@ class EnvoyTest {
   private static boolean isLimited(NodeClient client, Metadata headers) {
     PublishRequest request = PublishRequest.newBuilder().setSubject("envoy.limits").build();
     try {
-      var unused =
+      var _ =
           client
               .broker(TIMEOUT)
               .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))

@@ -75,7 +75,7 @@ class MemoryBudgetsTest {
     Map<String, Long> peaks = new ConcurrentSkipListMap<>();
     fillSubjectCaches(first);
     for (String group : List.of("jobs", "large")) {
-      var unused =
+      var _ =
           first
               .admin(TIMEOUT)
               .createGroup(
@@ -182,7 +182,7 @@ class MemoryBudgetsTest {
       NodeClient idle = cluster.newClient(n);
       connections.add(idle);
       // An unauthenticated connection would be the first to be closed.
-      var unused = idle.admin(TIMEOUT).describeCluster(DescribeClusterRequest.getDefaultInstance());
+      var _ = idle.admin(TIMEOUT).describeCluster(DescribeClusterRequest.getDefaultInstance());
     }
   }
 

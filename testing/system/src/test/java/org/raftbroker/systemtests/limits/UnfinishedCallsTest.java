@@ -208,7 +208,7 @@ class UnfinishedCallsTest {
   void deliversALargeMessageToManyWildcardSubscribers() throws IOException {
     Connection connection = subscribe("wide.>", 150);
 
-    var unused =
+    var _ =
         cluster.client(1).broker(TIMEOUT).publish(LARGE.toBuilder().setSubject("wide.1").build());
 
     connection.readResponses(150, LARGEST_BODY.size());
@@ -223,7 +223,7 @@ class UnfinishedCallsTest {
   void deliversBroadcastToManySubscribersOnOneConnection() throws IOException {
     Connection connection = subscribe("wide", 800);
 
-    var unused =
+    var _ =
         cluster
             .client(1)
             .broker(TIMEOUT)

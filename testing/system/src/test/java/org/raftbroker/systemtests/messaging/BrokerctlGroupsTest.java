@@ -143,7 +143,7 @@ class BrokerctlGroupsTest {
                 WorkerOptions.of("ctl-filter").withConcurrency(100),
                 delivery -> delivery.deadLetter(delivery.message().getBody().toStringUtf8()))) {
       for (int i = 0; i < 1_100; i++) {
-        var unused = publisher.publish("ctl.filter.m." + i, ByteString.copyFromUtf8("refused"));
+        var _ = publisher.publish("ctl.filter.m." + i, ByteString.copyFromUtf8("refused"));
       }
       node.publish("ctl.filter.a.1", "a Timeout");
       node.publish("ctl.filter.z.1", "a Timeout");

@@ -94,7 +94,7 @@ class GroupsTest {
     NodeClient node = cluster.client(3);
     Receiver.create(node, "letters", subjects("letters.>"));
     ByteString large = ByteString.copyFrom(new byte[4 << 20]);
-    var unused =
+    var _ =
         node.broker(TIMEOUT)
             .publish(
                 PublishRequest.newBuilder()
@@ -150,7 +150,7 @@ class GroupsTest {
             .fetch(FetchRequest.newBuilder().setSubject("moved").setId(1).build())
             .getPublishedAtMillis();
     await().until(() -> System.currentTimeMillis() > oldMillis + 1);
-    var unused =
+    var _ =
         admin(cluster)
             .createGroup(
                 CreateGroupRequest.newBuilder()
@@ -226,7 +226,7 @@ class GroupsTest {
       survivor.publish(names.get(0), "held");
       worker.settle(survivor, worker.next(), RETRY);
       LeasedMessage held = worker.next();
-      var unused =
+      var _ =
           survivor
               .broker(TIMEOUT)
               .publish(

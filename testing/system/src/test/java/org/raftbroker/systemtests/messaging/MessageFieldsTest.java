@@ -85,7 +85,7 @@ class MessageFieldsTest {
     NodeClient follower = cluster.client(cluster.leaderOf(0) % 3 + 1);
     follower.publish(SUBJECT, "the message that the condition expects");
 
-    var unused = follower.broker(TIMEOUT).publish(request);
+    var _ = follower.broker(TIMEOUT).publish(request);
     MessageResponse stored = follower.broker(TIMEOUT).fetch(FETCH);
 
     assertCopied("stored message", request, stored, NOT_STORED_AS_SENT);
@@ -108,7 +108,7 @@ class MessageFieldsTest {
       throws InterruptedException {
     var subscribe = SubscribeRequest.newBuilder().setSubject(SUBJECT).build();
     try (var inbox = Inbox.open(cluster.client(2), BrokerGrpc.getSubscribeMethod(), subscribe)) {
-      var unused =
+      var _ =
           cluster
               .client(1)
               .broker(TIMEOUT)
@@ -137,7 +137,7 @@ class MessageFieldsTest {
       assertCopied(
           "dead letter", stored, node.admin(TIMEOUT).readDeadLetter(letter), NOT_IN_DEAD_LETTER);
 
-      var unused = node.admin(TIMEOUT).resendDeadLetter(letter);
+      var _ = node.admin(TIMEOUT).resendDeadLetter(letter);
       MessageResponse resent =
           publishedLike(stored, worker.next().getMessage()).toBuilder()
               .setId(stored.getId())

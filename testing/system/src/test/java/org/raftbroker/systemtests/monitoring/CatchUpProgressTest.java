@@ -76,7 +76,7 @@ class CatchUpProgressTest {
       random.nextBytes(body);
       var request =
           PublishRequest.newBuilder().setSubject("large").setBody(ByteString.copyFrom(body));
-      var unused = cluster.client(1).broker(TIMEOUT).publish(request.build());
+      var _ = cluster.client(1).broker(TIMEOUT).publish(request.build());
     }
   }
 }

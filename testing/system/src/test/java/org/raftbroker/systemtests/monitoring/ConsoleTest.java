@@ -171,7 +171,7 @@ class ConsoleTest {
   }
 
   private static void change(ChangeClusterRequest.Builder change) {
-    var unused = cluster.client(1).admin(TIMEOUT).changeCluster(change.build());
+    var _ = cluster.client(1).admin(TIMEOUT).changeCluster(change.build());
   }
 
   /**

@@ -332,8 +332,7 @@ class RollingUpgradeTest {
           List.of(
               new WorkerProcess(0, directory, GROUP, "", nodes),
               new WorkerProcess(1, directory, GROUP, "", nodes));
-      var unused =
-          timer.scheduleWithFixedDelay(this::publish, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+      var _ = timer.scheduleWithFixedDelay(this::publish, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private void publish() {

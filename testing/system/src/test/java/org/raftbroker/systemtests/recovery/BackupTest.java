@@ -255,8 +255,7 @@ class BackupTest {
   }
 
   private static void assertMessages(LocalCluster restored, List<Integer> counts) {
-    assertThat(restored.describeCluster(1).getShardsCount())
-        .isEqualTo(counts.get(counts.size() - 1));
+    assertThat(restored.describeCluster(1).getShardsCount()).isEqualTo(counts.getLast());
     for (String subject : SUBJECTS) {
       for (int i = 0; i < counts.size(); i++) {
         assertThat(fetch(restored, subject, i + 1)).isEqualTo("of " + counts.get(i));

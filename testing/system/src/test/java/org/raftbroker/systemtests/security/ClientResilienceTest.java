@@ -141,7 +141,7 @@ class ClientResilienceTest {
       }
       install("token", keys.get(burst + 1));
       var revocation = ChangeAccessRequest.newBuilder().setRevokeKey("rotated" + burst).build();
-      var unused = cluster.nodes.client(healthy).admin(TIMEOUT).changeAccess(revocation);
+      var _ = cluster.nodes.client(healthy).admin(TIMEOUT).changeAccess(revocation);
       assertFollowed(workers, jobs);
       for (ClientDriver publisher : publishers) {
         assertThat(publisher.await("tracked " + served.apply(publisher), (burst + 1) * burstSize))

@@ -155,8 +155,7 @@ class GrpcExamplesTest {
           startPrograms(language, settings, cluster);
         }
       }
-      var unused =
-          input.scheduleAtFixedRate(this::writeRound, 0, ROUND_MILLIS, TimeUnit.MILLISECONDS);
+      var _ = input.scheduleAtFixedRate(this::writeRound, 0, ROUND_MILLIS, TimeUnit.MILLISECONDS);
       await()
           .atMost(SecuredCluster.TIMEOUT)
           .until(() -> programs.stream().noneMatch(each -> each.lines().isEmpty()));

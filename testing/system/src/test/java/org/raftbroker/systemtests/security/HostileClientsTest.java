@@ -234,7 +234,7 @@ class HostileClientsTest {
     for (int port : ports) {
       NodeClient client = cluster.client("127.0.0.1:" + port, null, headers);
       for (int i = 0; i < 150; i++) {
-        var unused = client.broker(TIMEOUT).publish(message("shop.warm-up." + i, 300_000));
+        var _ = client.broker(TIMEOUT).publish(message("shop.warm-up." + i, 300_000));
       }
     }
     for (int port : ports) {
@@ -380,7 +380,7 @@ class HostileClientsTest {
 
   private void repeat(String name, int pauseMillis, Step step) {
     AtomicInteger rounds = new AtomicInteger();
-    var unused =
+    var _ =
         threads.scheduleWithFixedDelay(
             () -> {
               long start = System.nanoTime();
@@ -415,7 +415,7 @@ class HostileClientsTest {
   }
 
   private static void createGroup(NodeClient client, String name, String subjects) {
-    var unused =
+    var _ =
         client
             .admin(TIMEOUT)
             .createGroup(

@@ -129,7 +129,7 @@ class PermissionsTest {
                     .build())
             .build();
 
-    var unused = copier.admin(TIMEOUT).recordBackup(RecordBackupRequest.getDefaultInstance());
+    var _ = copier.admin(TIMEOUT).recordBackup(RecordBackupRequest.getDefaultInstance());
     assertThat(Rejection.of(() -> copier.admin(TIMEOUT).purgeSubject(padded)).reason())
         .isEqualTo("NOT_PERMITTED");
     cluster.change(ChangeAccessRequest.newBuilder().setRevokeKey("copier"));
@@ -343,7 +343,7 @@ class PermissionsTest {
     first.publish("small.a", "x".repeat(100_000));
     soon.untilAsserted(
         () -> assertExceeded("100000 stored bytes", () -> second.publish("small.a", "x")));
-    var unused =
+    var _ =
         first
             .admin(TIMEOUT)
             .deleteSubject(DeleteSubjectRequest.newBuilder().setSubject("small.a").build());

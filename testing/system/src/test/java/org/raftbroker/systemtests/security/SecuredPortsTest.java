@@ -258,7 +258,7 @@ class SecuredPortsTest {
   /** Calls a method with an empty request. */
   private static <Q> Status.Code outcome(NodeClient client, MethodDescriptor<Q, ?> method) {
     try {
-      var unused =
+      var _ =
           ClientCalls.blockingUnaryCall(
               client.channel(),
               method,
@@ -441,7 +441,7 @@ class SecuredPortsTest {
           .atMost(TIMEOUT)
           .until(() -> Collections.disjoint(before, presented()));
       // Force an election, so that the nodes open new peer connections.
-      var unused =
+      var _ =
           cluster
               .nodes
               .client(cluster.nodes.leaderOf(0))

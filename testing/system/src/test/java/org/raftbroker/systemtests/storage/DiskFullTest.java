@@ -210,7 +210,7 @@ class DiskFullTest {
     byte[] body = new byte[MIB];
     for (int i = 0; i < mebibytes; i++) {
       random.nextBytes(body);
-      var unused =
+      var _ =
           node.broker(TIMEOUT)
               .publish(
                   PublishRequest.newBuilder()
@@ -222,7 +222,7 @@ class DiskFullTest {
   }
 
   private static void purge(NodeClient node) {
-    var unused =
+    var _ =
         node.admin(TIMEOUT)
             .purgeSubject(PurgeSubjectRequest.newBuilder().setSubject("large").build());
   }

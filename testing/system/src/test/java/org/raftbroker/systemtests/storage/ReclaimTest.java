@@ -46,7 +46,7 @@ class ReclaimTest {
     for (int subject = 0; subject < SUBJECTS; subject++) {
       var purge =
           PurgeSubjectRequest.newBuilder().setSubject("s" + subject).setUpToId(MESSAGES - 1);
-      var unused = node.admin(TIMEOUT).purgeSubject(purge.build());
+      var _ = node.admin(TIMEOUT).purgeSubject(purge.build());
     }
 
     await().atMost(TIMEOUT).until(() -> size(store), bytes -> bytes < before / 10);

@@ -74,7 +74,7 @@ public final class Program implements AutoCloseable {
   public void close() {
     process.destroyForcibly();
     try {
-      var unused = process.waitFor(20, TimeUnit.SECONDS);
+      var _ = process.waitFor(20, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -45,7 +45,7 @@ public final class SteadyPublisher implements AutoCloseable {
 
   public static SteadyPublisher start(NodeClient client, String subject, int perSecond) {
     SteadyPublisher publisher = new SteadyPublisher(client, subject);
-    var unused =
+    var _ =
         publisher.timer.scheduleAtFixedRate(
             publisher::publish, 0, TimeUnit.SECONDS.toNanos(1) / perSecond, TimeUnit.NANOSECONDS);
     return publisher;
