@@ -600,7 +600,8 @@
                 <arg>--should-stop=ifError=FLOW</arg>
                 <arg>-Xlint:all,-processing,-classfile</arg>
                 <arg>-Werror</arg>
-                <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-(test-)?sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand,picocli.CommandLine.Mixin</arg>
+                <!-- Long templates read better as constants, and callers never modify a returned collection. -->
+                <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-(test-)?sources/.* -Xep:InlineFormatString:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand,picocli.CommandLine.Mixin</arg>
               </compilerArgs>
               <annotationProcessorPaths>
                 <path>
@@ -689,7 +690,7 @@
                 </configuration>
               </execution>
               <execution>
-                <!-- These two rules scan every library, so only some modules run them. -->
+                <!-- This rule scans every library, so only some modules run it. -->
                 <id>libraries</id>
                 <goals>
                   <goal>enforce</goal>
@@ -712,9 +713,6 @@
                       </dependencies>
                       <findAllDuplicates>true</findAllDuplicates>
                     </banDuplicateClasses>
-                    <enforceBytecodeVersion>
-                      <maxJdkVersion>${maven.compiler.release}</maxJdkVersion>
-                    </enforceBytecodeVersion>
                   </rules>
                 </configuration>
               </execution>

@@ -13,7 +13,7 @@ from contextlib import aclosing, closing, suppress
 from contextvars import ContextVar
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from raftbroker import (
     AppendMessage,
@@ -36,7 +36,6 @@ from raftbroker import (
     Tls,
 )
 
-T = TypeVar("T")
 PRINTING = threading.Lock()
 TRACE: ContextVar[dict[str, str]] = ContextVar("trace")
 
@@ -47,11 +46,11 @@ def say(*words: object) -> None:
         print(*(str(word).lower() if isinstance(word, bool) else word for word in words), flush=True)
 
 
-async def result(value: Awaitable[T] | T) -> T:
+async def result[T](value: Awaitable[T] | T) -> T:
     return await value if isinstance(value, Awaitable) else value
 
 
-async def listed(items: AsyncIterable[T] | Iterable[T]) -> list[T]:
+async def listed[T](items: AsyncIterable[T] | Iterable[T]) -> list[T]:
     return [item async for item in items] if isinstance(items, AsyncIterable) else list(items)
 
 
@@ -59,7 +58,7 @@ def described(subject: SubjectDescription) -> str:
     return f"{subject.last_id} {subject.settings.max_messages}"
 
 
-def lazy(_: Delivery) -> Generator[None, None, None]:
+def lazy(_: Delivery) -> Generator[None]:
     yield
 
 
@@ -268,7 +267,7 @@ class Driver:
                 signal.signal(signal.SIGALRM, signal.default_int_handler)
                 signal.setitimer(signal.ITIMER_REAL, 0.1)
                 self.client.publish(subject, b"")
-        except (TimeoutError, KeyboardInterrupt):
+        except TimeoutError, KeyboardInterrupt:
             return True
         return False
 

@@ -9,15 +9,12 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from typing import TypeVar
 from weakref import WeakSet
 
 from raftbroker.client import Client
 from raftbroker.errors import BrokerError
 from raftbroker.fork import is_grpc_running, require_grpc
 from raftbroker.greenlets import require_native_threads
-
-_Result = TypeVar("_Result")
 
 _FORK_SECONDS = 5.0
 """Maximum time that a fork waits for the event loop, which may be blocked by a callback."""
@@ -59,10 +56,10 @@ class Background:
         if threading.current_thread() is self._thread:
             raise RuntimeError("observe, token and on_status run on the client's thread, and must not call the client")
 
-    def wait(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
+    def wait[Result](self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Runs the work on the loop, and returns its result."""
 
-        async def run() -> _Result:
+        async def run() -> Result:
             try:
                 return await work()
             except BrokerError as error:

@@ -11,7 +11,7 @@ from contextlib import closing
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
+from typing import Concatenate, Self, Unpack, overload
 
 from raftbroker.background import BACKGROUND
 from raftbroker.calls import batches
@@ -28,9 +28,6 @@ from raftbroker.retention import Retention
 from raftbroker.subjects import Subjects
 from raftbroker.worker import LEFT_EARLY, Worker, completion, is_unfinished, settling
 
-_Inner = TypeVar("_Inner")
-_Result = TypeVar("_Result")
-_Arguments = ParamSpec("_Arguments")
 _Handler = Callable[[Delivery], object]
 
 _GROUP_BYTES = 64 << 10
@@ -38,42 +35,40 @@ _CALLBACKS = "raftbroker-callbacks"
 _wait = BACKGROUND.wait
 
 
-def _create(constructor: Callable[[], _Result]) -> _Result:
-    async def create() -> _Result:
+def _create[Result](constructor: Callable[[], Result]) -> Result:
+    async def create() -> Result:
         return constructor()
 
     return _wait(create)
 
 
-def _iterate(items: AsyncGenerator[_Result, None]) -> Generator[_Result, None, None]:
+def _iterate[Result](items: AsyncGenerator[Result]) -> Generator[Result]:
     """Yields the items. If the caller stops early, asyncio closes their generator when the last reference is
     dropped."""
     while (item := _wait(lambda: anext(items, None))) is not None:
         yield item
 
 
-class _Wrapper(Generic[_Inner]):
-    def __init__(self, inner: _Inner) -> None:
+class _Wrapper[Inner]:
+    def __init__(self, inner: Inner) -> None:
         self._inner = inner
 
 
-def _blocking(
-    method: Callable[Concatenate[_Inner, _Arguments], Awaitable[_Result]],
-) -> Callable[Concatenate[_Wrapper[_Inner], _Arguments], _Result]:
+def _blocking[Inner, **Arguments, Result](
+    method: Callable[Concatenate[Inner, Arguments], Awaitable[Result]],
+) -> Callable[Concatenate[_Wrapper[Inner], Arguments], Result]:
     @functools.wraps(method)
-    def wait(self: _Wrapper[_Inner], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
+    def wait(self: _Wrapper[Inner], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Result:
         return _wait(lambda: method(self._inner, *args, **kwargs))
 
     return wait
 
 
-def _iterating(
-    method: Callable[Concatenate[_Inner, _Arguments], AsyncGenerator[_Result, None]],
-) -> Callable[Concatenate[_Wrapper[_Inner], _Arguments], Generator[_Result, None, None]]:
+def _iterating[Inner, **Arguments, Result](
+    method: Callable[Concatenate[Inner, Arguments], AsyncGenerator[Result]],
+) -> Callable[Concatenate[_Wrapper[Inner], Arguments], Generator[Result]]:
     @functools.wraps(method)
-    def iterate(
-        self: _Wrapper[_Inner], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
-    ) -> Generator[_Result, None, None]:
+    def iterate(self: _Wrapper[Inner], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Generator[Result]:
         return _iterate(method(self._inner, *args, **kwargs))
 
     return iterate
@@ -126,7 +121,7 @@ class BlockingClient(_Wrapper[Client]):
         on_progress: Callable[[int], None] | None = None,
         on_caught_up: Callable[[], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
-    ) -> Generator[Message, None, None]:
+    ) -> Generator[Message]:
         """Yields messages like `Client.subscribe`. To end it from another thread, close the client."""
         listener = Listener(subject, on_rollback, on_progress, on_caught_up)
         return self._messages(listener, start or Start.now(), None)
@@ -139,19 +134,19 @@ class BlockingClient(_Wrapper[Client]):
         skip_removed: bool = False,
         on_end: Callable[[int], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
-    ) -> Generator[Message, None, None]:
+    ) -> Generator[Message]:
         """Yields messages until it has caught up, like `Client.read`."""
         return self._messages(
             Listener(subject, on_rollback, on_end=on_end), start or Start.earliest(), Read(skip_removed)
         )
 
-    def _messages(self, listener: Listener, start: Start, read: Read | None) -> Generator[Message, None, None]:
+    def _messages(self, listener: Listener, start: Start, read: Read | None) -> Generator[Message]:
         with closing(_iterate(batches(self._inner._nodes, listener.subject, start, read))) as received:
             for frames in received:
                 yield from listener.messages_of(frames)
 
     @overload
-    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> Generator[Delivery, None, None]: ...
+    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> Generator[Delivery]: ...
 
     @overload
     def consume(
@@ -160,7 +155,7 @@ class BlockingClient(_Wrapper[Client]):
 
     def consume(
         self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
-    ) -> Generator[Delivery, None, None] | None:
+    ) -> Generator[Delivery] | None:
         """Consumes from a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them.
         To drain from another thread, close the client. `on_status` must not call the client.
 
@@ -207,7 +202,7 @@ class BlockingReceivedMessage(Attempt):
         _wait(lambda: self._settle(Settlement.EXTEND, seconds))
 
 
-def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
+def _messages(start: Callable[[], Worker]) -> Generator[Delivery]:
     worker = start()
     with worker.draining_on_sigterm():
         try:
@@ -252,7 +247,7 @@ def _close(worker: Worker) -> None:
         worker.raise_failure()  # takes precedence over a drain error
 
 
-class _Answer(Future[int]):
+class Answer(Future[int]):
     """A future whose callbacks run outside the event loop thread, so that they may block and call the client."""
 
     def __init__(self, callbacks: ThreadPoolExecutor) -> None:
@@ -297,7 +292,7 @@ class BlockingPublisher:
         self._callbacks = ThreadPoolExecutor(1, _CALLBACKS)
         self._turn = asyncio.Lock()  # preserves batch order
         self._room = threading.Condition()  # guards the next batch
-        self._group: list[tuple[PublishRequest, _Answer]] = []
+        self._group: list[tuple[PublishRequest, Answer]] = []
         self._bytes = 0
         inner._hand_over = self._hand_over
 
@@ -314,7 +309,7 @@ class BlockingPublisher:
         if self._inner._closed:
             raise RuntimeError("the publisher is closed")
         request = self._inner._requests.build(subject, body, options)
-        answer = _Answer(self._callbacks)
+        answer = Answer(self._callbacks)
         with self._room:
             self._room.wait_for(lambda: self._bytes < _GROUP_BYTES)
             if not self._group:

@@ -4,7 +4,6 @@ import logging
 import time
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
-from typing import TypeVar
 
 from google.protobuf.message import Message
 
@@ -17,22 +16,14 @@ from raftbroker.options import Event
 from raftbroker.retries import Retries
 from raftbroker.warnings import HEAD_BEHIND
 
-_Answer = TypeVar("_Answer", bound=Message)
 _PageRequest = (
     admin.ListSubjectsRequest | admin.ListGroupsRequest | admin.ListRetriesRequest | admin.ListDeadLettersRequest
 )
-_Page = TypeVar(
-    "_Page",
-    admin.ListSubjectsResponse,
-    admin.ListGroupsResponse,
-    admin.ListRetriesResponse,
-    admin.ListDeadLettersResponse,
-)
 
 
-async def call(
-    nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False, wait: float = 0
-) -> _Answer:
+async def call[Answer: Message](
+    nodes: Nodes, path: str, request: Message, kind: type[Answer], *, once: bool = False, wait: float = 0
+) -> Answer:
     """Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. If `once` is
     set, a request that may have reached a node is not retried. `wait` extends the timeouts for a long poll."""
     method = path.rpartition("/")[2]
@@ -58,7 +49,14 @@ async def call(
             return answer
 
 
-async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page]) -> AsyncGenerator[_Page, None]:
+async def pages[
+    Page: (
+        admin.ListSubjectsResponse,
+        admin.ListGroupsResponse,
+        admin.ListRetriesResponse,
+        admin.ListDeadLettersResponse,
+    )
+](nodes: Nodes, path: str, request: _PageRequest, kind: type[Page]) -> AsyncGenerator[Page]:
     """Yields the pages of a list."""
     while True:
         page = await call(nodes, path, request, kind)
@@ -70,7 +68,7 @@ async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page
 
 async def batches(
     nodes: Nodes, subject: str, start: Start, read: Read | None
-) -> AsyncGenerator[Sequence[MessageResponse], None]:
+) -> AsyncGenerator[Sequence[MessageResponse]]:
     """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. A
     read ends once it has caught up, and fails if no frame arrives within the timeout."""
     retries, end_at_head = Retries(nodes), read is not None

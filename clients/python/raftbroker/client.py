@@ -181,7 +181,7 @@ class Client:
         on_progress: Callable[[int], None] | None = None,
         on_caught_up: Callable[[], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
-    ) -> AsyncGenerator[Message, None]:
+    ) -> AsyncGenerator[Message]:
         """Yields the messages of a subject in ID order, without gaps or duplicates. Without a start, it yields new
         messages only. If its node fails, it resumes on the next node after the last message yielded. It ends only with
         an error, if a node rejects the subscription or no node accepts it within the timeout:
@@ -212,7 +212,7 @@ class Client:
         skip_removed: bool = False,
         on_end: Callable[[int], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
-    ) -> AsyncGenerator[Message, None]:
+    ) -> AsyncGenerator[Message]:
         """Yields the messages of a subject or pattern like `subscribe`, by default from the earliest, and ends once it
         has caught up. By then, it has yielded every message that was acknowledged before the loop began, and it never
         ends inside an append. It fails if it makes no progress within the timeout.
@@ -223,14 +223,14 @@ class Client:
             Listener(subject, on_rollback, on_end=on_end), start or Start.earliest(), Read(skip_removed)
         )
 
-    async def _messages(self, listener: Listener, start: Start, read: Read | None) -> AsyncGenerator[Message, None]:
+    async def _messages(self, listener: Listener, start: Start, read: Read | None) -> AsyncGenerator[Message]:
         async with aclosing(batches(self._nodes, listener.subject, start, read)) as received:
             async for frames in received:
                 for message in listener.messages_of(frames):
                     yield message
 
     @overload
-    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> AsyncGenerator[Delivery, None]: ...
+    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> AsyncGenerator[Delivery]: ...
 
     @overload
     def consume(
@@ -239,7 +239,7 @@ class Client:
 
     def consume(
         self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
-    ) -> AsyncGenerator[Delivery, None] | Coroutine[None, None, None]:
+    ) -> AsyncGenerator[Delivery] | Coroutine[None, None, None]:
         """Consumes from a group, as a loop or with a handler:
 
             async for message in client.consume("billing"):

@@ -59,8 +59,8 @@ class BrokerError(Exception):
 
     @classmethod
     def of(cls, error: grpc.aio.AioRpcError, node: str) -> BrokerError:
-        trailers = dict(iter(error.trailing_metadata()))  # older versions only resemble a mapping
-        details = trailers.get("grpc-status-details-bin", b"")
+        details = error.trailing_metadata().get("grpc-status-details-bin", b"")
+        assert isinstance(details, bytes)  # as for every key that ends in -bin
         message = error.details() or "no description"
         broken = error.code() in (grpc.StatusCode.INTERNAL, grpc.StatusCode.UNKNOWN) and _BROKEN.search(message)
         return cls(node, grpc.StatusCode.UNAVAILABLE if broken else error.code(), message, details)

@@ -44,7 +44,7 @@ class Groups:
         request = admin.CreateGroupRequest(name=group, settings=settings, start=start)
         return await call(self._nodes, _ADMIN + "CreateGroup", request, GroupDescription)
 
-    async def list(self) -> AsyncGenerator[GroupDescription, None]:
+    async def list(self) -> AsyncGenerator[GroupDescription]:
         """Yields the groups, sorted by name. Results are fetched one page at a time."""
         request = admin.ListGroupsRequest()
         async for page in pages(self._nodes, _ADMIN + "ListGroups", request, admin.ListGroupsResponse):
@@ -91,7 +91,7 @@ class Groups:
         request = admin.ListWorkersRequest(group=group)
         return (await call(self._nodes, _ADMIN + "ListWorkers", request, admin.ListWorkersResponse)).workers
 
-    async def retries(self, group: str) -> AsyncGenerator[Retry, None]:
+    async def retries(self, group: str) -> AsyncGenerator[Retry]:
         """Yields the messages awaiting a retry, sorted by subject and ID. Results are fetched one page at a time."""
         request = admin.ListRetriesRequest(group=group)
         async for page in pages(self._nodes, _ADMIN + "ListRetries", request, admin.ListRetriesResponse):
@@ -103,7 +103,7 @@ class Groups:
         request = admin.ListPositionsRequest(subject=subject)
         return (await call(self._nodes, _ADMIN + "ListPositions", request, admin.ListPositionsResponse)).positions
 
-    async def dead_letters(self, group: str) -> AsyncGenerator[DeadLetter, None]:
+    async def dead_letters(self, group: str) -> AsyncGenerator[DeadLetter]:
         """Yields the dead letters without their bodies, sorted by subject and ID. Results are fetched one page at a
         time."""
         request = admin.ListDeadLettersRequest(group=group)

@@ -180,7 +180,7 @@ class Node:
             raise BrokerError(self.address, grpc.StatusCode.DEADLINE_EXCEEDED, "request timed out") from None
         except grpc.aio.AioRpcError as error:
             raise BrokerError.of(error, self.address) from None
-        except (asyncio.CancelledError, grpc.aio.UsageError):
+        except asyncio.CancelledError, grpc.aio.UsageError:
             # Check whether the task was really cancelled, because gRPC also raises CancelledError when the channel
             # closes.
             if (task := asyncio.current_task()) and task.cancelling():
@@ -205,7 +205,7 @@ class Node:
 
     async def batches(
         self, request: SubscribeRequest, seconds: float, silence: Callable[[], float]
-    ) -> AsyncGenerator[Sequence[MessageResponse], None]:
+    ) -> AsyncGenerator[Sequence[MessageResponse]]:
         """Subscribes with a timeout of `seconds`, and yields the node's frames until a BrokerError is raised.
         `silence` returns how many seconds to wait for the next frame."""
         with self.attempt():

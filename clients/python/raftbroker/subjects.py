@@ -32,7 +32,7 @@ class Subjects:
         request = admin.DescribeSubjectRequest(subject=subject)
         return await call(self._nodes, _ADMIN + "DescribeSubject", request, SubjectDescription)
 
-    async def list(self, prefix: str = "") -> AsyncGenerator[SubjectDescription, None]:
+    async def list(self, prefix: str = "") -> AsyncGenerator[SubjectDescription]:
         """Yields the subjects that begin with a prefix, sorted by name. Results are fetched one page at a time."""
         request = admin.ListSubjectsRequest(prefix=prefix)
         async for page in pages(self._nodes, _ADMIN + "ListSubjects", request, admin.ListSubjectsResponse):

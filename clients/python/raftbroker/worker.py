@@ -247,7 +247,7 @@ class Worker:
                 logging.getLogger("raftbroker").exception("on_status failed")
 
 
-async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None]:
+async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery]:
     """Starts a worker and yields messages one at a time until it has drained."""
     worker = start()
     with worker.draining_on_sigterm():
@@ -324,7 +324,7 @@ def settling(message: Delivery, worker: Worker, on_loop: Callable[..., object]) 
     try:
         with message:
             yield
-    except (Exception, asyncio.CancelledError):
+    except Exception, asyncio.CancelledError:
         if not message.is_lost:
             text = "the handler failed: subject=%s id=%d attempt=%d"
             logging.getLogger("raftbroker").warning(text, message.subject, message.id, message.attempt, exc_info=True)

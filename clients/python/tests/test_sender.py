@@ -21,7 +21,7 @@ def failure_of(text: str) -> BrokerError:
 
 
 class Named(Message):
-    def __init__(self, run: "Run", name: str, size: int, *, is_streamed: bool) -> None:
+    def __init__(self, run: Run, name: str, size: int, *, is_streamed: bool) -> None:
         super().__init__(
             PublishRequest(subject=name[0], idempotency_key=name, body=bytes(size)), is_streamed=is_streamed
         )

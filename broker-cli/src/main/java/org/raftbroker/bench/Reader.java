@@ -110,6 +110,7 @@ final class Reader {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // identifies the current call
   private final class Deliveries extends ClientCall.Listener<List<Delivered>> {
     private final ClientCall<SubscribeRequest, List<Delivered>> own;
 

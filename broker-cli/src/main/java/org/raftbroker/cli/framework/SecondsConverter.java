@@ -1,7 +1,6 @@
 package org.raftbroker.cli.framework;
 
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
@@ -20,7 +19,7 @@ public final class SecondsConverter implements ITypeConverter<Integer> {
     if (seconds > Integer.MAX_VALUE) {
       throw new TypeConversionException(
           "'%s' exceeds the maximum of %sd; use a shorter duration, or 0 for no limit"
-              .formatted(value, TimeUnit.SECONDS.toDays(Integer.MAX_VALUE)));
+              .formatted(value, Duration.ofSeconds(Integer.MAX_VALUE).toDays()));
     }
     return (int) seconds;
   }

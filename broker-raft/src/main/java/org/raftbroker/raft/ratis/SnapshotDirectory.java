@@ -96,7 +96,7 @@ final class SnapshotDirectory implements StateMachineStorage {
     try (Stream<Path> children = Files.list(place)) {
       return children
           .flatMap(Named::of)
-          .sorted(Comparator.comparing(Named::at).thenComparing(Named::renewals).reversed())
+          .sorted(Comparator.comparing(Named::at).thenComparingLong(Named::renewals).reversed())
           .toList();
     }
   }

@@ -111,8 +111,8 @@ final class ShardModel {
   private final TreeSet<Expiry> expiries =
       new TreeSet<>(
           Comparator.comparingLong(Expiry::millis)
-              .thenComparing(Expiry::subjectInOrder)
-              .thenComparing(Expiry::id));
+              .thenComparingLong(Expiry::subjectInOrder)
+              .thenComparingLong(Expiry::id));
   private long nowMillis;
   private long logIndex;
   private boolean archiving;

@@ -208,6 +208,7 @@ final class RaftRequestHandlerTest {
     return responses.answer("n1", RaftMethod.APPEND.number, REQUEST);
   }
 
+  @SuppressWarnings("ReferenceEquality") // implements equals
   private RaftServer server() {
     RaftServer.Division division =
         proxy(

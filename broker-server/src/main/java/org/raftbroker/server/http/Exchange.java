@@ -133,6 +133,7 @@ public final class Exchange implements AutoCloseable {
    * Reads the request body. A result longer than {@code maxBytes} means that the body exceeds the
    * limit.
    */
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   public byte[] body(int maxBytes) throws IOException {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     for (byte[] part = nextPart(); part != END; part = nextPart()) {

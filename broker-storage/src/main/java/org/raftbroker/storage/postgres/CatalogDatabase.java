@@ -117,6 +117,7 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // identifies the current pool
   private void giveUp(HikariDataSource pool) {
     synchronized (lock) {
       if (up != pool) {

@@ -130,6 +130,7 @@ record MessageLog(Database db) {
   /**
    * Like {@link #frame}, but returns {@link Database#NOT_IN_MEMORY} instead of reading the disk.
    */
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   byte @Nullable [] frameInMemory(long number, long id) {
     byte[] key = Rows.messageKey(number, id);
     byte[] value = db.getInMemory(db.messages, key);

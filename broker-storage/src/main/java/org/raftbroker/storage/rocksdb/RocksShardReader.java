@@ -101,6 +101,7 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   public @Nullable StoredMessage messageInMemory(Subject subject, long id) {
     return read(
         subject,

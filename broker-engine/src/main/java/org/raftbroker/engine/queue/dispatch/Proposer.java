@@ -95,6 +95,7 @@ final class Proposer {
    * @param ready the number of subjects waiting for a worker
    * @param inFlight the number of messages held by workers
    */
+  @SuppressWarnings("ReferenceEquality") // a later list can equal this one
   void flushIfDue(int ready, int inFlight) {
     int count = steps.size();
     if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {

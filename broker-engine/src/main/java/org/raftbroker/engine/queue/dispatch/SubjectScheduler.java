@@ -287,6 +287,7 @@ final class SubjectScheduler {
   }
 
   /** Repositions a queue after a change, by adding it to a wait list or evicting it. */
+  @SuppressWarnings("ReferenceEquality") // two empty lines are equal
   void place(SubjectQueue queue, long nowMillis) {
     if (queue.isDropped()) {
       return;
@@ -325,6 +326,7 @@ final class SubjectScheduler {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // two empty lines are equal
   private void dequeue(SubjectQueue queue) {
     NavigableSet<SubjectQueue> line = queue.placement.line;
     if (line != null) {

@@ -76,9 +76,9 @@ public final class KubernetesSource implements MemberSource {
    */
   @Override
   public void start(Membership membership, Scheduler scheduler) throws IOException {
-    var unusedNamespace = account.namespace();
-    var unusedToken = account.token();
-    var unusedTrust = account.trust(account.ca());
+    var _ = account.namespace();
+    var _ = account.token();
+    var _ = account.trust(account.ca());
     Scheduler forked = scheduler.fork("kubernetes", 1);
     thread = forked;
     forked.repeat(

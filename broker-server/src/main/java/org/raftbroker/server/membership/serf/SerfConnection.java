@@ -97,21 +97,22 @@ final class SerfConnection implements AutoCloseable {
   }
 
   private void pack(Object value) throws IOException {
-    if (value instanceof Map<?, ?> map) {
-      out.packMapHeader(map.size());
-      for (Map.Entry<?, ?> entry : map.entrySet()) {
-        pack(entry.getKey());
-        pack(entry.getValue());
+    switch (value) {
+      case Map<?, ?> map -> {
+        out.packMapHeader(map.size());
+        for (Map.Entry<?, ?> entry : map.entrySet()) {
+          pack(entry.getKey());
+          pack(entry.getValue());
+        }
       }
-    } else if (value instanceof List<?> list) {
-      out.packArrayHeader(list.size());
-      for (Object item : list) {
-        pack(item);
+      case List<?> list -> {
+        out.packArrayHeader(list.size());
+        for (Object item : list) {
+          pack(item);
+        }
       }
-    } else if (value instanceof Integer number) {
-      out.packInt(number);
-    } else {
-      out.packString((String) value);
+      case Integer number -> out.packInt(number);
+      default -> out.packString((String) value);
     }
   }
 

@@ -43,6 +43,7 @@ public final class Attempt {
     end(new Outcome.Unknown(status), atNanos);
   }
 
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   private void end(Outcome result, long atNanos) {
     if (outcome != OPEN) {
       throw new IllegalStateException(
@@ -56,6 +57,7 @@ public final class Attempt {
     return outcome;
   }
 
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   boolean isOpen() {
     return outcome == OPEN;
   }

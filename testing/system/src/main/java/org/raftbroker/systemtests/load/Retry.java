@@ -24,21 +24,21 @@ public final class Retry {
   /** Records the end of an attempt, and returns whether to try again. */
   static boolean recordAndShouldRetry(Attempt attempt, Status status, long atNanos) {
     Status.Code code = code(status);
-    switch (code) {
+    return switch (code) {
       case UNAVAILABLE, DEADLINE_EXCEEDED -> {
         attempt.unknown(code.name(), atNanos);
-        return true;
+        yield true;
       }
       case RESOURCE_EXHAUSTED -> {
         attempt.rejected(code.name(), atNanos);
-        return true;
+        yield true;
       }
       default -> {
         // Any other status is unexpected for these requests and faults; the checker reports it.
         attempt.unknown(code + " " + status.getDescription(), atNanos);
-        return false;
+        yield false;
       }
-    }
+    };
   }
 
   /**

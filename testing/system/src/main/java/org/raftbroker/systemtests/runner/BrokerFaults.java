@@ -49,7 +49,7 @@ final class BrokerFaults {
     testbed.brokerctl().awaitHealthy();
     int shard = random.nextInt(testbed.cluster().shardsNow());
     List<Integer> victims = new ArrayList<>(testbed.brokers().holdersOf(shard));
-    victims.remove(random.nextInt(victims.size()));
+    victims.remove(/* index */ random.nextInt(victims.size()));
     testbed.report.print("pausing nodes %s, a majority of shard %s".formatted(victims, shard));
     victims.forEach(n -> testbed.cluster().node(n).pause());
     Brokerctl.Result check = testbed.brokerctl().check();

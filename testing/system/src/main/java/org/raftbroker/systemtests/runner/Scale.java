@@ -272,7 +272,7 @@ public final class Scale implements Callable<Integer> {
         .println(
             DatabaseLoad.table(
                 Stream.concat(small.stream(), large.stream())
-                    .sorted(Comparator.comparing(DatabaseLoad::rate))
+                    .sorted(Comparator.comparingDouble(DatabaseLoad::rate))
                     .toList()));
     for (int i = 0; i < large.size(); i++) {
       large.get(i).growthFrom(small.get(i)).forEach(report::fail);

@@ -154,7 +154,7 @@ class PartitionTest {
       IntStream.range(0, 100).forEach(i -> elsewhere.publish("ledger", ByteString.EMPTY).join());
       var _ = atLeader.consume(WorkerOptions.of("g"), handler);
       await().atMost(TIMEOUT).until(() -> !started.isEmpty());
-      unused = elsewhere.consume(WorkerOptions.of("g"), handler);
+      var _ = elsewhere.consume(WorkerOptions.of("g"), handler);
 
       net.isolate(isolated);
       await().atMost(TIMEOUT).until(() -> started.contains(100L));

@@ -280,7 +280,6 @@ class GroupsTest {
     assertThat(received).allMatch(name -> name.matches("wild\\.\\d#[123]"));
   }
 
-  /** Reads messages, asserts that they have no gaps or duplicates, and returns the last message. */
   /** Regression test: the shard that the node itself led served almost every call. */
   @Test
   @Tag("slow")

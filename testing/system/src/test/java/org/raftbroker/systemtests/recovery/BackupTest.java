@@ -271,7 +271,7 @@ class BackupTest {
     ctl(cluster, "backup create " + backups);
     Path file;
     try (Stream<Path> files = Files.list(backups.resolve("files"))) {
-      file = files.max(Comparator.comparing(each -> each.toFile().length())).orElseThrow();
+      file = files.max(Comparator.comparingLong(each -> each.toFile().length())).orElseThrow();
     }
     byte[] written = Files.readAllBytes(file);
     byte[] flipped = written.clone();
