@@ -131,9 +131,10 @@ class ClientsTest {
         "mvn -B -q -N dependency:copy -Dartifact=com.google.protobuf:protobuf-java:%s -DoutputDirectory=%s"
             .formatted(version, jars));
 
+    // Older protobuf runtimes use Unsafe, about which Java warns.
     String printed =
         Shell.run(
-            "java -cp '%s/*:%2$s/target/dependency/*' %2$s/Hello.java %3$s"
+            "java --sun-misc-unsafe-memory-access=allow -cp '%s/*:%2$s/target/dependency/*' %2$s/Hello.java %3$s"
                 .formatted(jars, project, address(cluster, 1)));
 
     assertThat(printed).matches("published (\\d+)\nreceived \\1 hello");
