@@ -13,8 +13,7 @@
   <name>RaftBroker client for Java</name>
 
   <properties>
-    <!-- The oldest runtime that clients may use. Code that it generates also runs on 4.28 and newer; the reverse is not true. -->
-    <protobuf.version>${protobuf.oldest.version}</protobuf.version>
+    <!-- So that applications can choose an older protobuf runtime. -->
     <common-protos.version>${common-protos.oldest.version}</common-protos.version>
   </properties>
 

@@ -13,7 +13,6 @@
   <name>RaftBroker starter for Spring Boot</name>
 
   <properties>
-    <protobuf.version>${protobuf.oldest.version}</protobuf.version>
     <common-protos.version>${common-protos.oldest.version}</common-protos.version>
     <!-- Applications bring their own. -->
     <spring-boot.version>4.2.1</spring-boot.version>

@@ -120,10 +120,10 @@ class ClientsTest {
         .contains("1 passed");
   }
 
-  /** Tests newer protobuf runtimes. All other tests use the oldest supported runtime. */
+  /** Tests the oldest supported protobuf runtimes. All other tests use the newest. */
   @ParameterizedTest
-  @ValueSource(strings = {"4.28.3", "4.37.1"})
-  void theJavaClientRunsOnNewerProtobuf(String version, LocalCluster cluster, @TempDir Path jars)
+  @ValueSource(strings = {"3.25.9", "4.28.3"})
+  void theJavaClientRunsOnOlderProtobuf(String version, LocalCluster cluster, @TempDir Path jars)
       throws Exception {
     ClientProgram.build("java");
     Path project = ClientProgram.directory("java");
