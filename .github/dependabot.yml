@@ -17,5 +17,5 @@ updates:
     directory: /clients/node
     schedule: {interval: weekly}
   - package-ecosystem: github-actions
-    directories: [/, /.github/actions/setup]
+    directories: [/, /.github/actions/java, /.github/actions/setup]
     schedule: {interval: monthly}

@@ -22,11 +22,7 @@ jobs:
         os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: "25"
-          cache: maven
+      - uses: ./.github/actions/java
       - run: ./quickstart --detach --storage shared && ./quickstart --clean
       - run: ./test
       - if: failure()

@@ -16,11 +16,7 @@ jobs:
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: "25"
-          cache: maven
+      - uses: ./.github/actions/java
       - uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: scan

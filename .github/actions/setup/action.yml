@@ -3,11 +3,7 @@ description: Installs the JDK, Go, Python, Node.js and the test tools.
 runs:
   using: composite
   steps:
-    - uses: actions/setup-java@v5
-      with:
-        distribution: temurin
-        java-version: "25"
-        cache: maven
+    - uses: ./.github/actions/java
     - uses: actions/setup-go@v6
       with:
         go-version-file: clients/go/go.mod
