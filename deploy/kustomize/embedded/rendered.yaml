@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/envoy: decfcd01c741ec6d9537b79d1eab42c7bb1ae3b900a9c0e9b0d73fc1f635656f
+        checksum/envoy: 7e9dd58db6894324eb8916575038726141be07ebea96a055b5cbbb7015a0c1b0
         kubectl.kubernetes.io/default-container: broker
         raftbroker.org/broker.yaml: |
           cluster:
