@@ -22,6 +22,7 @@ import org.raftbroker.raft.replica.DurableFiles;
  */
 final class TermRecord {
   private static final String TERM = "term";
+  private static final String VOTE = "votedFor";
   private static final String CHECKSUM = "checksum";
   private static final long UNREADABLE = -1;
 
@@ -64,17 +65,17 @@ final class TermRecord {
           ratisFile.toFile(), "the replica's persisted term is missing");
     }
     // Treat a missing term record as term 0, because a replica without a record has never voted.
-    long needed = Math.max(lastLogTerm, Math.max(term, 0));
-    if (known < needed) {
+    long needed = Math.max(Math.max(lastLogTerm, known), Math.max(term, 0));
+    if (known < needed || !DurableFiles.read(ratisFile).containsKey(VOTE)) {
       writeForRatis(groupDirectory, needed);
     }
-    atLeast(Math.max(needed, known));
+    atLeast(needed);
   }
 
   static void writeForRatis(Path groupDirectory, long term) throws IOException {
     Properties properties = new Properties();
     properties.setProperty(TERM, Long.toString(term));
-    properties.setProperty("votedFor", "");
+    properties.setProperty(VOTE, "");
     DurableFiles.write(ratisFile(groupDirectory), properties, "");
   }
 

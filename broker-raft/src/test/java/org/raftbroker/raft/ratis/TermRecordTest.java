@@ -7,10 +7,12 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Properties;
 import org.apache.ratis.io.CorruptedFileException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.raft.replica.DurableFiles;
 
 /** Tests recovery of Ratis' term file from every kind of corruption. */
 class TermRecordTest {
@@ -43,6 +45,30 @@ class TermRecordTest {
     new TermRecord(record).restore(directory.resolve("group"), 0);
 
     assertThat(Files.readString(ratisFile)).contains("term=12");
+  }
+
+  /** Regression test: a bit flip in the key "votedFor" kept the replica from starting. */
+  @Test
+  void restoresFileAfterEveryBitFlip() throws IOException {
+    byte[] intact = "#\nterm=12\nvotedFor=n2\n".getBytes(StandardCharsets.UTF_8);
+    for (int bit = 0; bit < 8 * intact.length; bit++) {
+      byte[] bytes = intact.clone();
+      bytes[bit / 8] ^= (byte) (1 << (bit % 8));
+      Files.write(ratisFile, bytes);
+      Files.deleteIfExists(record);
+      new TermRecord(record).atLeast(12);
+
+      new TermRecord(record).restore(directory.resolve("group"), 0);
+
+      Properties restored = DurableFiles.read(ratisFile);
+      assertThat(restored).as("bit %s", bit).containsKeys("term", "votedFor");
+      assertThat(Long.parseLong(restored.getProperty("term"))).isGreaterThanOrEqualTo(12);
+    }
+  }
+
+  @Test
+  void preservesNewerTermIfOnlyTheVoteIsCorrupt() throws IOException {
+    assertThat(restored("term=13\nvotedFor<n2\n", 0)).contains("term=13", "votedFor=\n");
   }
 
   @Test
