@@ -131,9 +131,8 @@ public final class Main implements Callable<Integer> {
     Locale.setDefault(Locale.ROOT);
 
     if (Runtime.getRuntime().availableProcessors() <= 2) {
-      // Without this property, the JDK may start a thread per asynchronous stage, and Ratis uses
-      // one stage per append. Those threads cost up to half of a node's throughput. The property is
-      // read once, before the first such stage.
+      // Ratis passes every append of every shard through this pool, which would have only one
+      // thread. The property is read once, before the pool's first use.
       System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
     }
     // Redirect java.util.logging, which gRPC and the JDK use, to SLF4J. Events logged before this

@@ -71,13 +71,15 @@ final class LogPositionTest {
       entry(store, 100).openArchive().append(ORDERS, new byte[1]).write();
       var inCatalog = new AtomicLong();
       CompletableFuture<Void> archiver =
-          CompletableFuture.runAsync(() -> {
-            for (int i = 0; i < 2_000; i++) {
-              entry(store, 100).markArchived(inCatalog.get()).write();
-              entry(store, 100).append(ORDERS, new byte[1]).write();
-              inCatalog.set(store.appliedIndex());
-            }
-          });
+          CompletableFuture.runAsync(
+              () -> {
+                for (int i = 0; i < 2_000; i++) {
+                  entry(store, 100).markArchived(inCatalog.get()).write();
+                  entry(store, 100).append(ORDERS, new byte[1]).write();
+                  inCatalog.set(store.appliedIndex());
+                }
+              },
+              Thread.ofPlatform().daemon()::start);
 
       Set<Relation> seen = EnumSet.noneOf(Relation.class);
       do {

@@ -278,7 +278,8 @@ class ReplicaMovesTest {
       cluster.start("n4");
       cluster.place(List.of(List.of("n1", "n2", "n4")));
       CompletableFuture<Void> arrived =
-          CompletableFuture.runAsync(() -> cluster.awaitVoters(0, "n1", "n2", "n4"));
+          CompletableFuture.runAsync(
+              () -> cluster.awaitVoters(0, "n1", "n2", "n4"), Thread.ofPlatform().daemon()::start);
 
       while (!arrived.isDone()) {
         try {

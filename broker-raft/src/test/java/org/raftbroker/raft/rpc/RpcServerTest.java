@@ -134,13 +134,15 @@ class RpcServerTest {
     RpcConnection connection = RpcConnection.open("n1", address, N1);
     CountDownLatch waits = new CountDownLatch(1);
     CompletableFuture<byte[]> call =
-        CompletableFuture.supplyAsync(() -> {
-          try {
-            return connection.call(WAIT, new byte[0], waits::countDown);
-          } catch (IOException e) {
-            throw new IllegalStateException(e);
-          }
-        });
+        CompletableFuture.supplyAsync(
+            () -> {
+              try {
+                return connection.call(WAIT, new byte[0], waits::countDown);
+              } catch (IOException e) {
+                throw new IllegalStateException(e);
+              }
+            },
+            Thread.ofPlatform().daemon()::start);
     waits.await();
 
     connection.close();

@@ -146,15 +146,17 @@ final class DeltaRowsTest {
     AtomicBoolean isDone = new AtomicBoolean();
 
     CompletableFuture<Void> reads =
-        CompletableFuture.runAsync(() -> {
-          while (!isDone.get()) {
-            assertThat(rows.list(Pending.start(1, 0), 2 * SUBJECTS, HashRange.ALL))
-                .isSorted()
-                .map(Pending::subject)
-                .doesNotHaveDuplicates()
-                .hasSize(SUBJECTS);
-          }
-        });
+        CompletableFuture.runAsync(
+            () -> {
+              while (!isDone.get()) {
+                assertThat(rows.list(Pending.start(1, 0), 2 * SUBJECTS, HashRange.ALL))
+                    .isSorted()
+                    .map(Pending::subject)
+                    .doesNotHaveDuplicates()
+                    .hasSize(SUBJECTS);
+              }
+            },
+            Thread.ofPlatform().daemon()::start);
     try {
       for (int entry = 0; entry < 10_000; entry++) {
         schedule(rows, key(1, random.nextInt(SUBJECTS)), random.nextInt(9));

@@ -121,7 +121,8 @@ final class MessageLogTest {
     publish(12, i -> i % 100 == 0);
     expire();
 
-    CompletableFuture<Void> cleaning = CompletableFuture.runAsync(this::settle);
+    CompletableFuture<Void> cleaning =
+        CompletableFuture.runAsync(this::settle, Thread.ofPlatform().daemon()::start);
     do {
       assertThat(readable()).isEqualTo(120);
     } while (!cleaning.isDone());

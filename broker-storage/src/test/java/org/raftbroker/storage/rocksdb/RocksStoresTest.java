@@ -97,7 +97,9 @@ final class RocksStoresTest {
       for (int i = 0; i < 10; i++) {
         Path copy = directory.resolve("copy-" + i);
         long before = entry(store, 1_000).append(ORDERS, new byte[100]).write().get(0);
-        CompletableFuture<Void> copying = CompletableFuture.runAsync(() -> store.checkpoint(copy));
+        CompletableFuture<Void> copying =
+            CompletableFuture.runAsync(
+                () -> store.checkpoint(copy), Thread.ofPlatform().daemon()::start);
         while (!copying.isDone()) {
           entry(store, 1_000).append(ORDERS, new byte[100]).write();
         }

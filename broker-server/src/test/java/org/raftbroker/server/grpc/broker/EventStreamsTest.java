@@ -191,11 +191,13 @@ final class EventStreamsTest {
     AtomicBoolean isDone = new AtomicBoolean();
     publish(append(large, large, large));
     var writer =
-        CompletableFuture.runAsync(() -> {
-          for (int i = 0; i < 100 && !isDone.get(); i++) {
-            publish(append(large, large, large));
-          }
-        });
+        CompletableFuture.runAsync(
+            () -> {
+              for (int i = 0; i < 100 && !isDone.get(); i++) {
+                publish(append(large, large, large));
+              }
+            },
+            Thread.ofPlatform().daemon()::start);
 
     for (int i = 0; i < 6; i++) {
       long acknowledged = last().getId();

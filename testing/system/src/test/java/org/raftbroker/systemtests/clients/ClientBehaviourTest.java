@@ -663,11 +663,13 @@ class ClientBehaviourTest {
     enqueue("a", numbered("%d", 500).toArray(String[]::new));
     AtomicBoolean stopped = new AtomicBoolean();
     CompletableFuture<Void> traffic =
-        CompletableFuture.runAsync(() -> {
-          while (!stopped.get()) {
-            enqueue("a", "more");
-          }
-        });
+        CompletableFuture.runAsync(
+            () -> {
+              while (!stopped.get()) {
+                enqueue("a", "more");
+              }
+            },
+            Thread.ofPlatform().daemon()::start);
 
     try {
       for (String name : List.of(group + ".a", group + ".>")) {

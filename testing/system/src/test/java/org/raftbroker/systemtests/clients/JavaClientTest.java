@@ -64,7 +64,8 @@ class JavaClientTest {
                     .startingAt(StartAt.earliest())
                     .listenedToBy(noting(breaks)))) {
       CompletableFuture<List<String>> received =
-          CompletableFuture.supplyAsync(() -> take(subscription, MESSAGES));
+          CompletableFuture.supplyAsync(
+              () -> take(subscription, MESSAGES), Thread.ofPlatform().daemon()::start);
 
       List<CompletableFuture<Long>> ids = new ArrayList<>();
       try (Publisher publisher = client.publisher()) {
@@ -244,7 +245,8 @@ class JavaClientTest {
     try (BrokerClient client = client(cluster)) {
       Subscription subscription = client.subscribe("java.closed", StartAt.newMessages());
       CompletableFuture<List<String>> waiting =
-          CompletableFuture.supplyAsync(() -> take(subscription, 1));
+          CompletableFuture.supplyAsync(
+              () -> take(subscription, 1), Thread.ofPlatform().daemon()::start);
 
       subscription.close();
 

@@ -64,7 +64,8 @@ class ForgetfulDiskTest {
       sync(renamed);
 
       disk.cutPowerDuringFsync(1, "^/a/renamed$");
-      CompletableFuture<Void> lastSync = CompletableFuture.runAsync(() -> sync(link));
+      CompletableFuture<Void> lastSync =
+          CompletableFuture.runAsync(() -> sync(link), Thread.ofPlatform().daemon()::start);
       assertThat(disk.awaitPowerCut(TIMEOUT)).isTrue();
       assertThat(lastSync).isNotDone();
       disk.restorePower();
