@@ -188,7 +188,10 @@ public final class ReplicatedShard implements Shard {
     if (needsLevel && !hasLevel(FeatureLevel.STREAMS)) {
       requireLevel(FeatureLevel.STREAMS);
     }
-    if (message.expectedLastHash() != null && !hasLevel(FeatureLevel.INCREMENTAL)) {
+    // A node that has yet to learn the level rejects an epoch. Without it, the message could
+    // overtake its publisher's later messages.
+    boolean keepsEpoch = !withSupportedEpoch(message).publisher().isNone();
+    if ((keepsEpoch || message.expectedLastHash() != null) && !hasLevel(FeatureLevel.INCREMENTAL)) {
       requireLevel(FeatureLevel.INCREMENTAL);
     }
   }

@@ -48,9 +48,11 @@ public interface Shard {
   /** See {@link ReplicaDirectory#awaitsUpgradeTo}. */
   boolean awaitsUpgradeTo(int level);
 
-  /** Removes a message's publisher epoch if the log cannot record it yet. */
+  /** Removes a message's publisher epoch if the cluster's upgrade has not been finalized. */
   default NewMessage withSupportedEpoch(NewMessage message) {
-    return message.publisher().isNone() || hasLevel(FeatureLevel.INCREMENTAL)
+    return message.publisher().isNone()
+            || hasLevel(FeatureLevel.INCREMENTAL)
+            || !awaitsUpgradeTo(FeatureLevel.INCREMENTAL)
         ? message
         : message.sentBy(Publisher.NONE);
   }
