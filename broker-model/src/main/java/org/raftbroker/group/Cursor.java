@@ -169,6 +169,7 @@ public final class Cursor {
     return stoppedId != 0;
   }
 
+  /** Returns the highest ID that the cursor covers. All higher IDs are untried. */
   public long passedId() {
     return passedId;
   }

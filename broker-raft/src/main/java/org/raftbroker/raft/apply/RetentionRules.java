@@ -100,12 +100,8 @@ final class RetentionRules {
     if (wasUnchanged && mayDeleteAllRows(after)) {
       edits.removeAll(subject, edits.subject(subject));
     }
-    Retention raised =
-        wasUnchanged && plan.forgets()
-            ? withFloor(subject, policy, state.highestUsedId(subject, edits.retention))
-            : null;
-    if (raised != null) {
-      forget(subject, state, raised);
+    boolean isForgotten = wasUnchanged && plan.forgets() && tryForget(subject, state, policy);
+    if (isForgotten) {
       edits.endAging(subject, after);
     } else if (RetentionPlan.mayOutliveMaxAge(after, policy, edits.retention)) {
       startAging(subject, after);
@@ -138,7 +134,13 @@ final class RetentionRules {
         && state.isRemovalDue();
   }
 
-  private void forget(Subject subject, SubjectState state, Retention withRaisedFloor) {
+  /** Forgets a subject and raises its ID floor, unless there is no room for another floor. */
+  private boolean tryForget(Subject subject, SubjectState state, RetentionPolicy policy) {
+    Retention withRaisedFloor =
+        withFloor(subject, policy, state.highestUsedId(subject, edits.retention));
+    if (withRaisedFloor == null) {
+      return false;
+    }
     markChanged(subject);
     edits.forgotten.add(subject);
     if (edits.isTiered) {
@@ -146,6 +148,7 @@ final class RetentionRules {
     }
     edits.retention = withRaisedFloor;
     edits.work.forgotten(subject);
+    return true;
   }
 
   /**
@@ -166,7 +169,7 @@ final class RetentionRules {
 
   /**
    * Returns the retention state in which a subject's ID floor is at least {@code id}, or null if
-   * there is no room for another floor. The subject is then not forgotten.
+   * there is no room for another floor.
    */
   private @Nullable Retention withFloor(Subject subject, RetentionPolicy policy, long id) {
     if (edits.follows(LegacyRule.SHARED_ID_FLOORS)) {

@@ -1,7 +1,7 @@
 /**
  * Implements shards as Ratis groups: the log, the state machine that applies it, snapshots, and the
- * safety-critical settings. The only package that imports Ratis; {@code docs/design/ratis.md} lists
- * what it overrides.
+ * safety-critical settings. No other package of {@code org.raftbroker} imports Ratis; {@code
+ * docs/design/ratis.md} lists what it overrides.
  */
 @NullMarked
 package org.raftbroker.raft.ratis;

@@ -73,14 +73,14 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
     first.stream()
         .takeWhile(timer -> timer.dueMillis() <= nowMillis || queue.isRemoved(timer.id()))
         .forEach(timer -> resume(queue, timer));
-    // Resumed timers suspend the reads until they are committed. If none could be resumed, another
-    // commit is in progress, so look again shortly.
+    // The next read waits until the resumed timers are committed. The millisecond matters only if
+    // none could be resumed because another commit is in progress; it prevents a busy loop.
     queue.timerReads.scheduleAt(nowMillis + 1);
   }
 
   /**
    * Resumes a deferred message early, because a worker has presented a lease for it, for example
-   * after an election.
+   * after an election. The cursor itself does not tell a deferred message from a settled one.
    */
   void recall(SubjectQueue subject, long id) {
     if (subject instanceof UnorderedQueue queue
@@ -110,14 +110,17 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
   private void resume(UnorderedQueue queue, Open timer) {
     // The timer of a settled message stays in the store until the settlement is committed.
     boolean isSettled = queue.isTaken(timer.id()) && queue.cursor.unsettled(timer.id()) == null;
-    if (isSettled || timer.id() > queue.cursor.passedId()) {
+    // The state machine may have created a timer that this copy of the cursor has yet to adopt.
+    boolean isAdopted = timer.id() <= queue.cursor.passedId();
+    if (isSettled || !isAdopted) {
       return;
     }
+    int attempt = timer.failures() + 1;
     queue.resume(timer);
     queue.timerReads.onResumeProposed();
     cursors.advance(
         queue,
-        Step.resume(queue.subject, timer.id(), timer.failures() + 1),
+        Step.resume(queue.subject, timer.id(), attempt),
         applied -> queue.timerReads.onResumeEnded());
   }
 

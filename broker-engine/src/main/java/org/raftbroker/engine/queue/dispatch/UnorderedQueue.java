@@ -20,7 +20,7 @@ import org.raftbroker.storage.SubjectState;
  * ID is in one of four states:
  *
  * <ul>
- *   <li><em>New:</em> it is at or above {@link #newId}, and has not been considered for delivery.
+ *   <li><em>New:</em> it is at or above {@link #newId}, and has not been taken.
  *   <li><em>Taken:</em> this leader has leased it, or its settlement is not committed yet.
  *   <li><em>Returned:</em> it is in {@link #returned}, and waits for its delivery time, its next
  *       attempt, or the end of an earlier leader's durable lease.
@@ -210,7 +210,7 @@ final class UnorderedQueue extends SubjectQueue {
     return mayDefer.getAsBoolean();
   }
 
-  /** Returns the open IDs that are neither due nor leased. */
+  /** Returns the open IDs that are neither due nor leased. Only returned IDs can qualify. */
   Stream<Cursor.Open> deferrable(long nowMillis) {
     return returned.isEmpty() || !mayDefer()
         ? Stream.empty()
@@ -229,7 +229,7 @@ final class UnorderedQueue extends SubjectQueue {
 
   /**
    * Adopts the timers of the stored cursor. A new message may have been leased before the state
-   * machine deferred it; such a message stays open.
+   * machine deferred it; such a message is reopened.
    */
   void adoptTimers(Cursor stored) {
     List<Long> leased = takenIds().stream().filter(id -> id > cursor.passedId()).toList();

@@ -9,8 +9,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Wakes the apply thread, even if the commit happened just before the thread started waiting.
- * Ratis' own signal loses that wakeup, and the thread then sleeps for 100 ms. No later commit wakes
- * it, because the leader proposes an entry only after the previous entry is applied.
+ * Ratis' own signal loses that wakeup, and the thread then sleeps for 100 ms. Often no later commit
+ * wakes it, because the leader holds back a partial entry until the previous entry is applied.
  */
 public final class CommitSignal extends AwaitForSignal {
   private final Semaphore commits = new Semaphore(0);

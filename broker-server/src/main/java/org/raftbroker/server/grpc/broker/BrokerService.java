@@ -212,7 +212,12 @@ public final class BrokerService {
     var chains = new ConditionChains(shards, each -> checked(caller, each));
     PublishFrame frame =
         new PublishFrame(
-            publishes, caller, request.getMessagesList(), chains, new PublishFence(), 0);
+            publishes,
+            caller,
+            request.getMessagesList(),
+            chains,
+            new PublishFence(),
+            PublishPart.NO_SEQUENCE);
     if (frame.hasManyErrors()) {
       loops.scheduler().markWasted();
     }

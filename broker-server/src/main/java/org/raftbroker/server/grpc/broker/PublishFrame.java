@@ -45,7 +45,7 @@ final class PublishFrame implements PublishResults {
    * Validates the messages without publishing them. An invalid message gets its error as its
    * result; the other messages are published.
    *
-   * @param firstSequence the first message's sequence if results are unordered; otherwise 0
+   * @param firstSequence the first message's sequence, or {@link PublishPart#NO_SEQUENCE}
    * @throws BrokerException {@link Reason#BATCH_INVALID} if the whole frame is rejected
    */
   PublishFrame(

@@ -24,6 +24,9 @@ import org.raftbroker.storage.Outcome;
  * those that this node has rejected. Confined to the call's event loop, except for its completion.
  */
 final class PublishPart implements PublishResults {
+  /** The first sequence of a frame whose results are in order, and so need no sequences. */
+  static final long NO_SEQUENCE = 0;
+
   private final long firstSequence;
   private final long arrivedNanos;
   private final BatchErrors errors = new BatchErrors();
@@ -40,7 +43,7 @@ final class PublishPart implements PublishResults {
   private volatile boolean isComplete = true;
 
   /**
-   * @param firstSequence the sequence of the frame's first message; 0 if results have none
+   * @param firstSequence the sequence of the frame's first message, or {@link #NO_SEQUENCE}
    */
   PublishPart(long firstSequence, long arrivedNanos) {
     this.firstSequence = firstSequence;
@@ -133,7 +136,7 @@ final class PublishPart implements PublishResults {
     List<PublishResult> results = new ArrayList<>(count);
     PublishResult.Builder result = PublishResult.newBuilder();
     for (int i = 0; i < count; i++) {
-      result.clear().setSequence(firstSequence == 0 ? 0 : firstSequence + positions[i]);
+      result.clear().setSequence(firstSequence == NO_SEQUENCE ? 0 : firstSequence + positions[i]);
       if (outcome != null && !outcome.isDenied(i)) {
         result.setId(outcome.id(i));
       } else {

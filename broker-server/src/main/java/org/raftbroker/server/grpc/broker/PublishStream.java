@@ -101,7 +101,7 @@ public final class PublishStream {
   private final PublishContext node;
   private final Payer caller;
   private final Transport call;
-  private final FairLimiter pending;
+  private final FairLimiter limiter;
 
   /**
    * Whether a drain task is already scheduled. Set by the thread that completes a frame, so that
@@ -135,7 +135,7 @@ public final class PublishStream {
     this.node = node;
     this.caller = caller;
     this.call = call;
-    this.pending = node.pending();
+    this.limiter = node.pending();
     this.isUnordered = isUnordered;
     this.throttled =
         new ThrottledMessages(
@@ -150,12 +150,12 @@ public final class PublishStream {
     this.heartbeats =
         new Heartbeats(
             call,
-            pending,
+            limiter,
             () -> unsent.messages() > 0 || waiting != null || call.isUploadWaiting(),
             () -> node.quotas().pacer().isDelaying(caller.publisher()));
   }
 
-  /** Starts reading. The response headers must have been sent. */
+  /** Starts reading, and with unordered results also the heartbeats. */
   public void start() {
     if (isUnordered) {
       heartbeats.start();
@@ -172,7 +172,7 @@ public final class PublishStream {
     }
     FairLimiter.Permit permit;
     try {
-      permit = pending.permit(call.client(), request.heapBytes());
+      permit = limiter.permit(call.client(), request.heapBytes());
     } catch (BrokerException malformed) {
       endAfterResults(malformed);
       return;
@@ -211,7 +211,7 @@ public final class PublishStream {
         .getResumedSubjectsList()
         .forEach(name -> fence.resume(Subject.accepted(name)));
     if (throttled.tryPass(messages)) {
-      publish(new Released(messages, nextSequence, 0, null, () -> {}), permit);
+      publish(Released.unthrottled(messages, nextSequence), permit);
     } else {
       node.observer()
           .onThrottled(
@@ -226,7 +226,7 @@ public final class PublishStream {
   private void publishReleased() {
     for (var next = throttled.poll(); next != null; next = throttled.poll()) {
       heartbeats.onThrottled();
-      FairLimiter.Permit permit = pending.force(call.client(), next.heapBytes());
+      FairLimiter.Permit permit = limiter.force(call.client(), next.heapBytes());
       try {
         publish(next, permit);
       } catch (RuntimeException e) {
@@ -263,7 +263,7 @@ public final class PublishStream {
               return message;
             },
             fence,
-            isUnordered ? next.firstSequence() : 0);
+            isUnordered ? next.firstSequence() : PublishPart.NO_SEQUENCE);
     if (frame.hasManyErrors()) {
       call.markWasted();
     }
@@ -380,8 +380,8 @@ public final class PublishStream {
   }
 
   /**
-   * Ends the stream after the results of all earlier frames, because a frame has no result of its
-   * own.
+   * Like {@link #end}, but still publishes the throttled messages. Rejects a whole frame, which has
+   * no result of its own, after the results of all earlier frames.
    */
   private void endAfterResults(RuntimeException reason) {
     dropWaitingFrame();

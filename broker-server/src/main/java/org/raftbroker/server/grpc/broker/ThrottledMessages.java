@@ -81,7 +81,13 @@ final class ThrottledMessages {
       long firstSequence,
       long heapBytes,
       @Nullable BrokerException rejection,
-      Runnable onResults) {}
+      Runnable onResults) {
+
+    /** Returns messages that have not waited, and therefore hold no memory here. */
+    static Released unthrottled(List<PublishRequest> messages, long firstSequence) {
+      return new Released(messages, firstSequence, 0, null, () -> {});
+    }
+  }
 
   /** How long messages may wait in total, and how long behind the stream's earlier messages. */
   private record MaxWait(Duration total, Duration queueing) {
