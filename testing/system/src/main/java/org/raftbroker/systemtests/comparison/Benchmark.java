@@ -70,7 +70,6 @@ public enum Benchmark {
       case CALLERS, LATENCY -> !contender.evictsAtOnce();
       case ARCHIVE_SUBJECT, ARCHIVE_SUBJECTS -> contender.evictsAtOnce();
       case REPLAY_SUBJECT -> contender != Contender.PRODUCTION;
-      case STREAM_APPEND, STREAM_LOAD -> isEmbedded && contender != Contender.PREVIOUS;
       // With databases, a short, heavy load would only fill the archive backlog.
       default -> isEmbedded;
     };

@@ -33,7 +33,7 @@ public final class Chart {
   /**
    * Draws a bar for each row.
    *
-   * @param results must contain RaftBroker and NATS with fsync
+   * @param results of one profile; must contain RaftBroker and NATS with fsync
    */
   public static String svg(Results results) {
     List<Row> rows =
@@ -43,19 +43,21 @@ public final class Chart {
             .mapToDouble(row -> Math.abs(Math.log(ratio(results, row))))
             .max()
             .orElseThrow(() -> new IllegalArgumentException("RaftBroker or NATS was not measured"));
+    Profile profile = results.turns().getFirst().profile();
     int bottom = TOP + STEP * rows.size();
     StringBuilder svg =
         new StringBuilder(
             """
             <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" height="%2$d" role="img" aria-labelledby="title">
-              <title id="title">How many times as good RaftBroker is as NATS JetStream with fsync</title>
+              <title id="title">How many times as good RaftBroker is as NATS JetStream with fsync (%8$s)</title>
             %3$s\
-              <text class="bold" x="10" y="22">RaftBroker compared with NATS JetStream, both with fsync</text>
+              <text class="bold" x="10" y="22">RaftBroker compared with NATS JetStream, both with fsync (%8$s)</text>
               <text class="end" x="%4$d" y="50">← RaftBroker is worse</text>
               <text x="%5$d" y="50">better →</text>
               <line x1="%6$d" x2="%6$d" y1="%7$d" y2="%2$d"/>
             """
-                .formatted(WIDTH, bottom, STYLE, CENTER - 10, CENTER + 10, CENTER, TOP - 10));
+                .formatted(
+                    WIDTH, bottom, STYLE, CENTER - 10, CENTER + 10, CENTER, TOP - 10, profile));
     int y = TOP;
     for (Row row : rows) {
       double ratio = ratio(results, row);

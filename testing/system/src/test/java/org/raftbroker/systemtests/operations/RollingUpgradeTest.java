@@ -271,7 +271,6 @@ class RollingUpgradeTest {
   private void assertEnds(BrokerProcess node, String how) {
     node.install(old);
     node.start();
-    // Release 1.3.0 can hang while it stops here, until its watchdog ends the process.
     assertThat(node.awaitEnd(TIMEOUT)).isEqualTo(1);
     assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
