@@ -254,9 +254,7 @@ final class LogCompaction {
   /** Returns how long a download may keep erased files: half of the erasure's margin at most. */
   private long leaseNanos() {
     RocksShardStore store = replica.reader().store();
-    return store == null
-        ? 0
-        : Math.min(MAX_ERASURE_DELAY_NANOS, store.deletionDeadline().dividedBy(32).toNanos());
+    return store == null ? 0 : store.deletionDeadline().dividedBy(32).toNanos();
   }
 
   /**

@@ -66,7 +66,11 @@ record SnapshotSource(RatisReplica replica) {
     if (!describe(file).equals(request.getFile())) {
       throw new IOException(request.getFile().getName() + " has changed since it was listed");
     }
-    snapshots.leases.renew(snapshot);
+    if (request.getKeepSnapshot()) {
+      snapshots.leases.renewIndefinitely(snapshot);
+    } else {
+      snapshots.leases.renew(snapshot);
+    }
     if (request.getOffset() == 0 && RocksStores.isTable(file)) {
       replica.verify(file);
     }

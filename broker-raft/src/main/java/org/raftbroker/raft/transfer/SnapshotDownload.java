@@ -29,6 +29,9 @@ import org.slf4j.event.Level;
  * download continues with the files of the latest snapshot that are missing. The source verifies
  * each SST file as it sends it, and each chunk carries a checksum.
  *
+ * <p>A source that rewrites its files quickly could set a download back for ever. After a setback
+ * of more than half of its progress, the download therefore has the source keep the next snapshot.
+ *
  * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
  * call to the source.
  */
@@ -55,6 +58,8 @@ public final class SnapshotDownload {
   private final PartialSnapshot files;
   private @Nullable SnapshotListing listing;
   private long totalBytes;
+  private long missingBytesWhenListed;
+  private boolean keepsSnapshot;
   private boolean isClosed;
 
   // Confined to the thread that calls step().
@@ -173,6 +178,7 @@ public final class SnapshotDownload {
                 .setSnapshot(listing.getName())
                 .setFile(file)
                 .setOffset(files.offset())
+                .setKeepSnapshot(keepsSnapshot)
                 .build();
       }
     }
@@ -207,10 +213,15 @@ public final class SnapshotDownload {
       return;
     }
     listing = null;
+    boolean continues = totalBytes > 0 && source.equals(files.source());
+    long missingBefore = missingBytes();
+    long progressBytes = missingBytesWhenListed - missingBefore;
     files.select(source, listed);
     totalBytes = listed.getFilesList().stream().mapToLong(SnapshotFile::getBytes).sum();
+    missingBytesWhenListed = missingBytes();
+    keepsSnapshot = continues && missingBytes() - missingBefore > progressBytes / 2;
     try {
-      context.reservations.reserve(shard, totalBytes - files.receivedBytes());
+      context.reservations.reserve(shard, missingBytes());
       listing = listed;
     } finally {
       publishProgress();
@@ -221,7 +232,12 @@ public final class SnapshotDownload {
         .addKeyValue("index", listed.getIndex())
         .addKeyValue("bytes", totalBytes)
         .addKeyValue("reusedBytes", files.receivedBytes())
+        .addKeyValue("mayDelayErasure", keepsSnapshot)
         .log("downloading a snapshot");
+  }
+
+  private synchronized long missingBytes() {
+    return totalBytes - files.receivedBytes();
   }
 
   private synchronized void append(ReadSnapshotRequest read, SnapshotChunk chunk)

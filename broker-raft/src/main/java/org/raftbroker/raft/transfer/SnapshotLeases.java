@@ -2,7 +2,9 @@ package org.raftbroker.raft.transfer;
 
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -18,6 +20,7 @@ public final class SnapshotLeases {
   // Guarded by "this".
   private final Map<Path, Long> renewedNanos = new HashMap<>();
   private final Map<Path, Long> deadlineNanos = new HashMap<>();
+  private final Set<Path> indefinite = new HashSet<>();
 
   public SnapshotLeases(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
@@ -28,13 +31,13 @@ public final class SnapshotLeases {
     renewedNanos.put(snapshot, nanoClock.getAsLong());
   }
 
-  /** Renews a lease and lifts its deadline, for a reader that would have to start over. */
+  /** Renews a lease and lifts its deadline, for a reader that would otherwise never finish. */
   public synchronized void renewIndefinitely(Path snapshot) {
     renew(snapshot);
-    deadlineNanos.remove(snapshot);
+    indefinite.add(snapshot);
   }
 
-  /** Ends the current leases after the given time, even if they are renewed. */
+  /** Ends the current leases after the given time, unless they are renewed indefinitely. */
   public synchronized void expireWithin(long nanos) {
     long deadline = nanoClock.getAsLong() + nanos;
     renewedNanos.keySet().forEach(snapshot -> deadlineNanos.putIfAbsent(snapshot, deadline));
@@ -45,7 +48,8 @@ public final class SnapshotLeases {
     long now = nanoClock.getAsLong();
     renewedNanos.values().removeIf(renewed -> now - renewed >= IDLE_NANOS);
     deadlineNanos.keySet().retainAll(renewedNanos.keySet());
-    Long deadline = deadlineNanos.get(snapshot);
+    indefinite.retainAll(renewedNanos.keySet());
+    Long deadline = indefinite.contains(snapshot) ? null : deadlineNanos.get(snapshot);
     return renewedNanos.containsKey(snapshot) && (deadline == null || now - deadline < 0);
   }
 

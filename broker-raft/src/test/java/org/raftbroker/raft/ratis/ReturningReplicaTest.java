@@ -163,6 +163,33 @@ class ReturningReplicaTest {
     }
   }
 
+  /** Regression test: the source rewrote the files that had arrived, so the copy never ended. */
+  @Test
+  void downloadEndsWhileTheSourceKeepsErasing() throws IOException {
+    StoreConfig soon = new StoreConfig(4 * MIB, 8 * MIB, Duration.ofSeconds(2));
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SLOW_COPY, soon, null)) {
+      cluster.place(List.of(ThreeReplicas.IDS));
+      ReplicatedShard shard = cluster.node("n1").shard(0);
+      int keys = 80;
+      for (int key = 0; key < keys; key++) {
+        publish(shard, new Subject("key." + key));
+      }
+      cluster.stop("n3");
+      DurableFiles.deleteTree(directory.resolve("n3"));
+      cluster.start("n3");
+
+      await()
+          .atMost(TIMEOUT)
+          .pollInterval(Duration.ofMillis(250))
+          .until(() -> {
+            Subject key = new Subject("key." + random.nextInt(keys));
+            shard.delete(key).join();
+            publish(shard, key);
+            return cluster.node("n3").skipsAhead.get() > 1;
+          });
+    }
+  }
+
   private List<File> snapshots(String... ids) {
     return Stream.of(ids)
         .map(id -> group(id).resolve("sm").toFile())
@@ -210,11 +237,15 @@ class ReturningReplicaTest {
   private void publish(ThreeReplicas cluster, int messages) {
     ReplicatedShard shard = cluster.node(cluster.awaitLeader(0)).shard(0);
     for (int i = 0; i < messages; i++) {
-      byte[] body = new byte[BODY_BYTES];
-      random.nextBytes(body);
-      var message = NewMessages.of(ORDERS, ByteString.copyFrom(body), 0, Map.of(), null);
-      shard.publish(List.of(message)).join();
+      publish(shard, ORDERS);
       head++;
     }
+  }
+
+  private void publish(ReplicatedShard shard, Subject subject) {
+    byte[] body = new byte[BODY_BYTES];
+    random.nextBytes(body);
+    var message = NewMessages.of(subject, ByteString.copyFrom(body), 0, Map.of(), null);
+    shard.publish(List.of(message)).join();
   }
 }

@@ -31,6 +31,7 @@ final class SnapshotDownloadTest {
       new HashMap<>(
           Map.of("n1", List.of("0001.sst", "0002.sst", "0003.sst"), "n2", List.of("0001.sst")));
   private final List<String> reads = new ArrayList<>();
+  private int keptReads;
   private long index = 10;
   private long roomBytes = 1_000;
   private long nanos;
@@ -114,16 +115,41 @@ final class SnapshotDownloadTest {
     assertInstalls("0001.sst", "0004.sst");
   }
 
+  /** Regression test: a download never ended while its source kept rewriting files. */
+  @Test
+  void largeSetbackMakesTheSourceKeepItsNextSnapshot() throws IOException {
+    interruptAfter(4);
+    filesByMember.put("n1", List.of("0003.sst", "0004.sst", "0005.sst"));
+
+    download.request("n1", 10);
+
+    assertThat(keptReads).isEqualTo(6);
+    assertInstalls("0003.sst", "0004.sst", "0005.sst");
+  }
+
+  @Test
+  void smallSetbackDoesNotDelayTheSourcesErasure() throws IOException {
+    interruptAfter(4);
+    filesByMember.put("n1", List.of("0002.sst", "0003.sst", "0004.sst"));
+
+    download.request("n1", 10);
+
+    assertThat(keptReads).isZero();
+    assertInstalls("0002.sst", "0003.sst", "0004.sst");
+  }
+
   @Test
   void waitsForALostSourceAsLongAsStartingOverWouldTake() throws IOException {
     interruptAfter(3);
     filesByMember.remove("n1");
+    filesByMember.put("n2", List.of("0001.sst", "0002.sst", "0003.sst"));
 
     download.request("n2", 10);
 
     assertThat(Duration.ofNanos(nanos)).isBetween(Duration.ofSeconds(12), Duration.ofSeconds(20));
-    assertThat(reads).containsExactly("n2 0001.sst 0", "n2 0001.sst 4");
-    assertInstalls("0001.sst");
+    assertThat(reads).hasSize(6).allMatch(read -> read.startsWith("n2"));
+    assertThat(keptReads).as("another source is no setback").isZero();
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
   }
 
   @Test
@@ -207,6 +233,7 @@ final class SnapshotDownloadTest {
           ByteString.copyFromUtf8(name.substring(offset, Math.min(offset + 4, name.length())));
       SnapshotChunk chunk = fault.apply(reads.size(), SnapshotDownload.chunk(data));
       reads.add(memberId + " " + name + " " + offset);
+      keptReads += request.getKeepSnapshot() ? 1 : 0;
       return chunk;
     }
 

@@ -34,6 +34,19 @@ final class SnapshotLeasesTest {
     assertThat(leases.holds(SNAPSHOT)).isFalse();
 
     leases.renewIndefinitely(SNAPSHOT);
+    leases.expireWithin(0);
     assertThat(leases.holds(SNAPSHOT)).isTrue();
+  }
+
+  @Test
+  void nextReaderDoesNotInheritAnIndefiniteLease() {
+    leases.renewIndefinitely(SNAPSHOT);
+    nanos += 2 * HALF_A_MINUTE;
+    assertThat(leases.holds(SNAPSHOT)).isFalse();
+
+    leases.renew(SNAPSHOT);
+    leases.expireWithin(0);
+
+    assertThat(leases.holds(SNAPSHOT)).isFalse();
   }
 }
