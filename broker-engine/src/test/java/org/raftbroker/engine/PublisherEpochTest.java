@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.OptionalInt;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -61,9 +62,23 @@ final class PublisherEpochTest {
     var unknown = new BrokerException(Reason.REPLICA_UNAVAILABLE, "the level is not confirmed");
     node.levelRejections.put(FeatureLevel.FIRST + 1, unknown);
     node.levelRejections.put(FeatureLevel.INCREMENTAL, unknown);
+    node.initialLevel = OptionalInt.empty();
 
     assertThatThrownBy(() -> admitted(WITH_EPOCH)).isSameAs(unknown);
     assertThat(admitted(PLAIN)).isSameAs(PLAIN);
+  }
+
+  /**
+   * Regression test: after a recovery, the libraries could not publish while a database was down.
+   */
+  @Test
+  void isKeptWhileARecoveredClusterRegainsItsLevel() {
+    var notRegained = new BrokerException(Reason.REPLICA_UNAVAILABLE, "the level is not confirmed");
+    node.levelRejections.put(FeatureLevel.FIRST + 1, notRegained);
+    node.levelRejections.put(FeatureLevel.INCREMENTAL, notRegained);
+    node.initialLevel = OptionalInt.of(FeatureLevel.INCREMENTAL);
+
+    assertThat(admitted(WITH_EPOCH)).isSameAs(WITH_EPOCH);
   }
 
   private NewMessage admitted(NewMessage message) {

@@ -190,10 +190,23 @@ public final class ReplicatedShard implements Shard {
     }
     // A node that has yet to learn the level rejects an epoch. Without it, the message could
     // overtake its publisher's later messages.
-    boolean keepsEpoch = !withSupportedEpoch(message).publisher().isNone();
-    if ((keepsEpoch || message.expectedLastHash() != null) && !hasLevel(FeatureLevel.INCREMENTAL)) {
+    boolean isEpochInDoubt =
+        !message.publisher().isNone()
+            && !hasLevel(FeatureLevel.INCREMENTAL)
+            && !awaitsUpgradeTo(FeatureLevel.INCREMENTAL)
+            && !allMembersApplyEpochs();
+    if (isEpochInDoubt
+        || (message.expectedLastHash() != null && !hasLevel(FeatureLevel.INCREMENTAL))) {
       requireLevel(FeatureLevel.INCREMENTAL);
     }
+  }
+
+  /**
+   * A recovered cluster regains its level only once the databases are available. Epochs do not wait
+   * for that, because they are applied in the same way at every level, and are not archived.
+   */
+  private boolean allMembersApplyEpochs() {
+    return shared.directory.initialLevel().orElse(FeatureLevel.FIRST) >= FeatureLevel.INCREMENTAL;
   }
 
   /**
