@@ -53,7 +53,7 @@ type outgoing struct {
 	subject    string
 	bytes      int64
 	onFinished func(id int64, failure *Error)
-	// isStreamed is whether the timeout restarts while a rate limit delays the stream.
+	// isStreamed is whether the timeout restarts while the stream is slow but makes progress.
 	isStreamed bool
 	// callDeadline is when the caller stops waiting, or never.
 	callDeadline, deadline int64
@@ -334,6 +334,9 @@ func (s *sender) onResponse(now int64, response *contract.PublishStreamResponse)
 		if result.Error == nil {
 			s.outages = 0
 			s.endProbe(message)
+			if s.hasDelayedOthers(now, message) {
+				s.postpone(now)
+			}
 			s.finish(message, result.Id, nil)
 			continue
 		}
@@ -353,7 +356,13 @@ func (s *sender) onResponse(now int64, response *contract.PublishStreamResponse)
 	}
 }
 
-// postpone restarts the timeouts of the streamed messages that wait only for a rate limit.
+// hasDelayedOthers detects a slow link, which a full window may take longer than the timeout to pass.
+func (s *sender) hasDelayedOthers(now int64, stored *outgoing) bool {
+	oldest := s.pending.Front()
+	return stored.isStreamed && now-(stored.deadline-s.timeout) >= s.timeout/10 && oldest != nil && oldest == stored.element
+}
+
+// postpone restarts the timeouts of the streamed messages that wait only for their turn.
 func (s *sender) postpone(now int64) {
 	for message := range s.all {
 		if pause := s.pauses[message.subject]; message.isStreamed && (pause == nil || pause.failure.Reason == "RATE_LIMITED") {

@@ -48,7 +48,7 @@ export class Outgoing {
     /** Undefined once the message is finished. */
     public request: PublishRequest | undefined,
     readonly bytes: number,
-    /** Whether the timeout restarts while a rate limit delays the stream. */
+    /** Whether the timeout restarts while the stream is slow but makes progress. */
     readonly isStreamed: boolean,
     readonly onFinished: (result: number | BrokerError) => void,
   ) {
@@ -338,6 +338,9 @@ export class Sender {
       } else {
         this.outages = 0;
         this.endProbe(message);
+        if (this.hasDelayedOthers(now, message)) {
+          this.postpone(now);
+        }
         this.finish(message, numberOf(result.id));
       }
     }
@@ -351,7 +354,17 @@ export class Sender {
     }
   }
 
-  /** Restarts the timeouts of the streamed messages that wait only for a rate limit. */
+  /** Detects a slow link, which a full window may take longer than the timeout to pass. */
+  private hasDelayedOthers(now: number, stored: Outgoing): boolean {
+    const waited = now - (stored.deadline - this.timeout);
+    return (
+      stored.isStreamed &&
+      waited >= this.timeout / 10 &&
+      this.pending.values().next().value === stored
+    );
+  }
+
+  /** Restarts the timeouts of the streamed messages that wait only for their turn. */
   private postpone(now: number): void {
     for (const message of this.pending) {
       const pause = this.pauses.get(message.subject);

@@ -39,8 +39,8 @@ _UNDELIVERABLE = (
 
 
 class Message:
-    """A message or an append that a sender has to finish. A streamed message's timeout restarts while it is
-    throttled."""
+    """A message or an append that a sender has to finish. A streamed message's timeout restarts while its stream is
+    slow but makes progress."""
 
     deadline = broken_streams = 0
     is_in_flight = is_in_doubt = False
@@ -298,6 +298,8 @@ class Sender:
             else:
                 self._outages = 0
                 self._end_probe(message)
+                if self._has_delayed_others(now, message):
+                    self._postpone(now)
                 self._finish(message, result.id)
         if reported:
             self._link.report(reported)
@@ -306,8 +308,13 @@ class Sender:
         elif response.leader and self._may_move(now) and self._link.follow(response.leader):
             self._drain(now)
 
+    def _has_delayed_others(self, now: int, stored: Message) -> bool:
+        """Detects a slow link, which a full window may take longer than the timeout to pass."""
+        waited = now - (stored.deadline - self._timeout)
+        return stored.is_streamed and waited >= self._timeout // 10 and next(iter(self._pending), None) is stored
+
     def _postpone(self, now: int) -> None:
-        """Restarts the timeouts of the streamed messages that wait only for a rate limit."""
+        """Restarts the timeouts of the streamed messages that wait only for their turn."""
         for message in self._pending:
             pause = self._pauses.get(message.subject)
             if message.is_streamed and (not pause or pause.failure.reason == "RATE_LIMITED"):

@@ -160,8 +160,8 @@ public final class BrokerClient implements AutoCloseable {
   /**
    * Publishes a message exactly once, even if the request is retried. An idempotency key is
    * generated if the message has none. A subject's messages are stored in call order, even if the
-   * caller does not wait for the futures. Blocks while too many messages are pending; see {@link
-   * Publisher#publish(PublishRequest)}.
+   * caller does not wait for the futures. Blocks, up to the timeout, while 10 MiB are unfinished. A
+   * subject can use half of the space that the other subjects leave.
    *
    * @return a future for the message ID. For an {@code append}, it is the last ID. If the subject
    *     has a message after the request's {@code expected_last_id}, the future fails with {@code

@@ -4,7 +4,9 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
@@ -24,7 +26,7 @@ import org.raftbroker.proto.PublishRequest;
  * subject, IDs are assigned in call order, also if messages are temporarily rejected with {@code
  * RESOURCE_EXHAUSTED}. A message that times out is never stored after a later message, and does not
  * affect later messages, unless {@link #stopOnTimeout} is set. Timeouts do not run while a rate
- * limit slows the publisher down.
+ * limit or a slow link slows the publisher down.
  *
  * <p>Thread-safe.
  */
@@ -48,6 +50,7 @@ public final class Publisher implements AutoCloseable {
   // The futures returned to callers that may still be incomplete. Guarded by this.
   private final List<CompletableFuture<Long>> ids = new ArrayList<>();
 
+  private final Map<String, Long> callBytesBySubject = new HashMap<>();
   private long pendingBytes;
   private long calls;
   private boolean closed;
@@ -122,8 +125,12 @@ public final class Publisher implements AutoCloseable {
   private CompletableFuture<Long> enqueue(
       PublishRequest request, boolean isStreamed, Timeouts within) throws InterruptedException {
     long start = PublishStream.now();
+    String subject = Message.subjectOf(request);
     synchronized (this) {
-      while (!closed && pendingBytes >= WINDOW_BYTES) {
+      // Independent callers share a client. A subject's own calls therefore count twice, so that a
+      // paused subject leaves room for the others.
+      while (!closed
+          && pendingBytes + callBytesBySubject.getOrDefault(subject, 0L) >= WINDOW_BYTES) {
         long left =
             isStreamed ? Long.MAX_VALUE : start + within.timeout().toMillis() - PublishStream.now();
         if (left <= 0) {
@@ -142,7 +149,7 @@ public final class Publisher implements AutoCloseable {
   }
 
   private synchronized CompletableFuture<Long> add(PublishStream.Pending pending) {
-    pendingBytes += pending.bytes;
+    charge(pending, pending.bytes);
     var _ = pending.id.whenComplete((id, failure) -> onFinished(pending));
     CompletableFuture<Long> id = callbacks.handOver(pending.id, failures.new Receipt());
     if (++calls % PRUNE_INTERVAL == 0) {
@@ -225,8 +232,15 @@ public final class Publisher implements AutoCloseable {
     notifyAll();
   }
 
+  private synchronized void charge(PublishStream.Pending pending, long bytes) {
+    pendingBytes += bytes;
+    if (!pending.isStreamed) {
+      callBytesBySubject.merge(pending.subject, bytes, (a, b) -> a + b == 0 ? null : a + b);
+    }
+  }
+
   private synchronized void onFinished(PublishStream.Pending pending) {
-    pendingBytes -= pending.bytes;
+    charge(pending, -pending.bytes);
     notifyAll();
     if (pending.id.isCancelled()) {
       stream.withdraw(pending);

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -76,7 +77,7 @@ final class PublisherTest {
     try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         BrokerClient client = BrokerClient.connect("127.0.0.1:" + silent.getLocalPort())) {
       ByteString body = ByteString.copyFrom(new byte[1 << 20]);
-      var stalled = Stream.generate(() -> client.publish("a", body)).limit(10).toList();
+      var stalled = IntStream.range(0, 10).mapToObj(n -> client.publish("a" + n, body)).toList();
 
       Thread.currentThread().interrupt(); // fails the calls that would block
       var blocked = client.publish("b", ByteString.EMPTY);
@@ -88,6 +89,29 @@ final class PublisherTest {
       assertThatThrownBy(() -> blocked.getNow(0L)).hasMessageContaining("interrupted");
       assertThat(admitted.cancel(false)).isTrue();
       stalled.forEach(id -> id.cancel(false));
+    }
+  }
+
+  /** Regression test: a tenant at its quota filled the window, and blocked all other callers. */
+  @Test
+  void stalledSubjectLeavesRoomForOtherCallers() throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        BrokerClient client = BrokerClient.connect("127.0.0.1:" + silent.getLocalPort())) {
+      ByteString body = ByteString.copyFrom(new byte[1 << 20]);
+
+      Thread.currentThread().interrupt(); // fails the calls that would block
+      var stalled = Stream.generate(() -> client.publish("a", body)).limit(10).toList();
+      var other = client.publish("b", ByteString.EMPTY);
+      stalled.getFirst().cancel(false);
+      var afterRelease = client.publish("a", ByteString.EMPTY);
+
+      assertThat(Thread.interrupted()).isTrue();
+      assertThat(other.cancel(false)).isTrue();
+      assertThat(afterRelease.cancel(false)).isTrue();
+      assertThat(stalled.subList(1, 5)).allMatch(id -> id.cancel(false));
+      stalled
+          .subList(5, 10)
+          .forEach(id -> assertThatThrownBy(id::join).hasMessageContaining("interrupted"));
     }
   }
 }

@@ -12,7 +12,7 @@ public abstract class Message {
 
   public final String subject;
   public final int bytes;
-  final boolean isStreamed;
+  public final boolean isStreamed;
   final long timeout;
   final long retryFor;
 
@@ -26,7 +26,7 @@ public abstract class Message {
   int outages;
 
   /**
-   * @param isStreamed whether the timeout restarts while a rate limit delays the stream
+   * @param isStreamed whether the timeout restarts while the stream is slow but makes progress
    * @param retryFor the time after which the message no longer waits for a retry delay
    */
   protected Message(

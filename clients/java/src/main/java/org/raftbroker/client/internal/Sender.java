@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -114,7 +115,7 @@ public final class Sender {
   private final long timeout;
 
   // The unfinished messages, and those to consider for the next frame, both in call order.
-  private final Set<Message> pending = new LinkedHashSet<>();
+  private final SequencedSet<Message> pending = new LinkedHashSet<>();
   private final Queue<Message> unsent = new ArrayDeque<>();
   private boolean mustRequeue;
   private final Map<String, Pause> pauses = new HashMap<>();
@@ -370,6 +371,9 @@ public final class Sender {
       } else {
         outages = 0;
         endProbe(message);
+        if (hasDelayedOthers(now, message)) {
+          postpone(now);
+        }
         if (finish(message)) {
           message.onStored(result.getId());
         }
@@ -387,7 +391,15 @@ public final class Sender {
     }
   }
 
-  /** Restarts the timeouts of the streamed messages that wait only for a rate limit. */
+  /** A full window may take longer than the timeout to pass a slow link. */
+  private boolean hasDelayedOthers(long now, Message stored) {
+    return stored.isStreamed
+        && !stored.isFinished
+        && now - stored.start >= timeout / 10
+        && pending.getFirst().equals(stored);
+  }
+
+  /** Restarts the timeouts of the streamed messages that wait only for their turn. */
   private void postpone(long now) {
     for (Message message : pending) {
       Pause pause = pauses.get(message.subject);
