@@ -163,7 +163,9 @@ final class LogCompaction {
       }
     } finally {
       // Free space even if the snapshot failed, because a full disk may have caused the failure.
-      trimRetained(raftLog, needed, erasedIndex, retainableBytes, config);
+      long mustErase =
+          machine.snapshots.leases.hasIndefinite() ? RaftLog.INVALID_LOG_INDEX : erasedIndex;
+      trimRetained(raftLog, needed, mustErase, retainableBytes, config);
       if (disk.isLow()) {
         machine.snapshots.leases.clear();
       }

@@ -202,6 +202,19 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
+  /**
+   * Returns the named snapshot if it is leased and includes the given entry, or else the latest.
+   */
+  @Nullable Snapshot leasedOrLatest(String name, long minIndex) throws IOException {
+    for (Named each : newestFirst(place())) {
+      boolean isNamed = each.path.getFileName().toString().equals(name);
+      if (isNamed && each.at.getIndex() >= minIndex && leases.holds(each.path)) {
+        return info(each);
+      }
+    }
+    return latest;
+  }
+
   /** Returns the directory of a snapshot. Throws if it has been deleted. */
   Path named(String name) throws IOException {
     return all().stream()

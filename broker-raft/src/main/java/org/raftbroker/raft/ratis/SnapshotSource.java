@@ -24,31 +24,32 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 record SnapshotSource(RatisReplica replica) {
   private static final int CHUNK_BYTES = 512 << 10;
 
-  /** Lists the latest snapshot, and keeps it while it is being read. */
+  /** Lists the resumed or else the latest snapshot, and keeps it while it is being read. */
   SnapshotListing list(ListSnapshotRequest request) throws IOException {
     ShardStateMachine machine = intact();
     if (machine.snapshotIndex() < request.getMinIndex()
         && replica.appliedIndex() >= request.getMinIndex()) {
       machine.snapshot();
     }
-    Snapshot latest = machine.snapshots.getLatestSnapshot();
-    if (latest == null || latest.getIndex() < request.getMinIndex()) {
+    Snapshot snapshot =
+        machine.snapshots.leasedOrLatest(request.getResumedSnapshot(), request.getMinIndex());
+    if (snapshot == null || snapshot.getIndex() < request.getMinIndex()) {
       throw new IOException(
           "this replica has no snapshot that includes entry " + request.getMinIndex());
     }
-    machine.snapshots.leases.renew(latest.path);
+    machine.snapshots.leases.renew(snapshot.path);
     var listing =
         SnapshotListing.newBuilder()
-            .setName(latest.path.getFileName().toString())
-            .setTerm(latest.getTerm())
-            .setIndex(latest.getIndex());
+            .setName(snapshot.path.getFileName().toString())
+            .setTerm(snapshot.getTerm())
+            .setIndex(snapshot.getIndex());
     // RocksDB numbers its SST files in the order of their creation, padded to six digits.
     Comparator<Path> oldestFirst =
         Comparator.comparing((Path file) -> !RocksStores.isTable(file))
             .thenComparingInt(file -> file.toString().length())
             .thenComparing(Comparator.naturalOrder());
     for (Path file :
-        latest.getFiles().stream().map(FileInfo::getPath).sorted(oldestFirst).toList()) {
+        snapshot.getFiles().stream().map(FileInfo::getPath).sorted(oldestFirst).toList()) {
       listing.addFiles(describe(file));
     }
     return listing.build();

@@ -30,7 +30,7 @@ import org.slf4j.event.Level;
  * each SST file as it sends it, and each chunk carries a checksum.
  *
  * <p>A source that rewrites its files quickly could set a download back for ever. After a setback
- * of more than half of its progress, the download therefore has the source keep the next snapshot.
+ * of more than half of its progress, the download therefore has the source keep its snapshots.
  *
  * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
  * call to the source.
@@ -57,6 +57,7 @@ public final class SnapshotDownload {
   // All guarded by "this".
   private final PartialSnapshot files;
   private @Nullable SnapshotListing listing;
+  private String listedName = "";
   private long totalBytes;
   private long missingBytesWhenListed;
   private boolean keepsSnapshot;
@@ -161,12 +162,14 @@ public final class SnapshotDownload {
 
   private boolean advance(Request request) throws IOException {
     String source;
+    String resumed;
     ReadSnapshotRequest next = null;
     synchronized (this) {
       if (isClosed) {
         return false;
       }
       source = source(request);
+      resumed = source.equals(files.source()) ? listedName : "";
       if (listing != null && listing.getIndex() >= request.minIndex) {
         SnapshotFile file = files.next();
         if (file == null) {
@@ -183,7 +186,11 @@ public final class SnapshotDownload {
       }
     }
     if (next == null) {
-      var asked = ListSnapshotRequest.newBuilder().setShard(shard).setMinIndex(request.minIndex);
+      var asked =
+          ListSnapshotRequest.newBuilder()
+              .setShard(shard)
+              .setMinIndex(request.minIndex)
+              .setResumedSnapshot(resumed);
       SnapshotListing listed = context.sources.list(source, asked.build());
       sourceSeenNanos = now();
       select(source, listed);
@@ -219,7 +226,9 @@ public final class SnapshotDownload {
     files.select(source, listed);
     totalBytes = listed.getFilesList().stream().mapToLong(SnapshotFile::getBytes).sum();
     missingBytesWhenListed = missingBytes();
-    keepsSnapshot = continues && missingBytes() - missingBefore > progressBytes / 2;
+    listedName = listed.getName();
+    keepsSnapshot =
+        continues && (keepsSnapshot || missingBytes() - missingBefore > progressBytes / 2);
     try {
       context.reservations.reserve(shard, missingBytes());
       listing = listed;

@@ -46,11 +46,21 @@ public final class SnapshotLeases {
   /** Returns whether a snapshot must be kept. */
   public synchronized boolean holds(Path snapshot) {
     long now = nanoClock.getAsLong();
+    endIdle(now);
+    Long deadline = indefinite.contains(snapshot) ? null : deadlineNanos.get(snapshot);
+    return renewedNanos.containsKey(snapshot) && (deadline == null || now - deadline < 0);
+  }
+
+  /** Returns whether a lease has no deadline. Its reader also needs the log after the snapshot. */
+  public synchronized boolean hasIndefinite() {
+    endIdle(nanoClock.getAsLong());
+    return !indefinite.isEmpty();
+  }
+
+  private void endIdle(long now) {
     renewedNanos.values().removeIf(renewed -> now - renewed >= IDLE_NANOS);
     deadlineNanos.keySet().retainAll(renewedNanos.keySet());
     indefinite.retainAll(renewedNanos.keySet());
-    Long deadline = indefinite.contains(snapshot) ? null : deadlineNanos.get(snapshot);
-    return renewedNanos.containsKey(snapshot) && (deadline == null || now - deadline < 0);
   }
 
   /** Ends all leases. */

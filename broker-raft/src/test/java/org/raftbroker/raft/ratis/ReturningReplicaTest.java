@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.cluster.ListSnapshotRequest;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.consensus.CatchUpStatus;
@@ -187,6 +188,26 @@ class ReturningReplicaTest {
             publish(shard, key);
             return cluster.node("n3").skipsAhead.get() > 1;
           });
+    }
+  }
+
+  @Test
+  void interruptedDownloadReturnsToItsSnapshotWhileThatIsUsable() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
+      publish(cluster, 1);
+      cluster.awaitSameHead(ORDERS, head);
+      RatisReplica replica = cluster.node("n1").ratis.replicas.get(0);
+      var source = new SnapshotSource(replica);
+      var first = source.list(ListSnapshotRequest.newBuilder().setMinIndex(1).build());
+      publish(cluster, 1);
+      cluster.awaitSameHead(ORDERS, head);
+      var resume = ListSnapshotRequest.newBuilder().setResumedSnapshot(first.getName());
+
+      var tooOld = source.list(resume.setMinIndex(first.getIndex() + 1).build());
+      var usable = source.list(resume.setMinIndex(first.getIndex()).build());
+
+      assertThat(tooOld.getIndex()).isGreaterThan(first.getIndex());
+      assertThat(usable).isEqualTo(first);
     }
   }
 

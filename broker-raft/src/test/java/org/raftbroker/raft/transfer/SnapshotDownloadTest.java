@@ -31,6 +31,7 @@ final class SnapshotDownloadTest {
       new HashMap<>(
           Map.of("n1", List.of("0001.sst", "0002.sst", "0003.sst"), "n2", List.of("0001.sst")));
   private final List<String> reads = new ArrayList<>();
+  private final List<String> resumed = new ArrayList<>();
   private int keptReads;
   private long index = 10;
   private long roomBytes = 1_000;
@@ -74,6 +75,7 @@ final class SnapshotDownloadTest {
     download.request("n1", 10);
 
     assertThat(reads).hasSize(6).doesNotHaveDuplicates();
+    assertThat(resumed).containsExactly("", "snapshot 10");
     assertInstalls("0001.sst", "0002.sst", "0003.sst");
   }
 
@@ -120,6 +122,7 @@ final class SnapshotDownloadTest {
   void largeSetbackMakesTheSourceKeepItsNextSnapshot() throws IOException {
     interruptAfter(4);
     filesByMember.put("n1", List.of("0003.sst", "0004.sst", "0005.sst"));
+    interruptAfter(2);
 
     download.request("n1", 10);
 
@@ -213,7 +216,8 @@ final class SnapshotDownloadTest {
     public SnapshotListing list(String memberId, ListSnapshotRequest request) throws IOException {
       List<String> names = files(memberId);
       nanos += nanosPerListing;
-      var listing = SnapshotListing.newBuilder().setIndex(index);
+      var listing = SnapshotListing.newBuilder().setName("snapshot " + index).setIndex(index);
+      resumed.add(request.getResumedSnapshot());
       for (String name : names) {
         listing
             .addFilesBuilder()

@@ -41,8 +41,9 @@ final class SnapshotLeasesTest {
   @Test
   void nextReaderDoesNotInheritAnIndefiniteLease() {
     leases.renewIndefinitely(SNAPSHOT);
+    assertThat(leases.hasIndefinite()).isTrue();
     nanos += 2 * HALF_A_MINUTE;
-    assertThat(leases.holds(SNAPSHOT)).isFalse();
+    assertThat(leases.hasIndefinite()).isFalse();
 
     leases.renew(SNAPSHOT);
     leases.expireWithin(0);
