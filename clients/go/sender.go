@@ -358,8 +358,14 @@ func (s *sender) onResponse(now int64, response *contract.PublishStreamResponse)
 
 // hasDelayedOthers detects a slow link, which a full window may take longer than the timeout to pass.
 func (s *sender) hasDelayedOthers(now int64, stored *outgoing) bool {
-	oldest := s.pending.Front()
-	return stored.isStreamed && now-(stored.deadline-s.timeout) >= s.timeout/10 && oldest != nil && oldest == stored.element
+	if stored.isStreamed && now-(stored.deadline-s.timeout) >= s.timeout/10 {
+		for oldest := range s.all {
+			if s.pauses[oldest.subject] == nil {
+				return oldest == stored
+			}
+		}
+	}
+	return false
 }
 
 // postpone restarts the timeouts of the streamed messages that wait only for their turn.

@@ -356,12 +356,14 @@ export class Sender {
 
   /** Detects a slow link, which a full window may take longer than the timeout to pass. */
   private hasDelayedOthers(now: number, stored: Outgoing): boolean {
-    const waited = now - (stored.deadline - this.timeout);
-    return (
-      stored.isStreamed &&
-      waited >= this.timeout / 10 &&
-      this.pending.values().next().value === stored
-    );
+    if (stored.isStreamed && now - (stored.deadline - this.timeout) >= this.timeout / 10) {
+      for (const oldest of this.pending) {
+        if (!this.pauses.has(oldest.subject)) {
+          return oldest === stored;
+        }
+      }
+    }
+    return false;
   }
 
   /** Restarts the timeouts of the streamed messages that wait only for their turn. */

@@ -310,8 +310,9 @@ class Sender:
 
     def _has_delayed_others(self, now: int, stored: Message) -> bool:
         """Detects a slow link, which a full window may take longer than the timeout to pass."""
-        waited = now - (stored.deadline - self._timeout)
-        return stored.is_streamed and waited >= self._timeout // 10 and next(iter(self._pending), None) is stored
+        if not stored.is_streamed or now - (stored.deadline - self._timeout) < self._timeout // 10:
+            return False
+        return next((each for each in self._pending if each.subject not in self._pauses), None) is stored
 
     def _postpone(self, now: int) -> None:
         """Restarts the timeouts of the streamed messages that wait only for their turn."""

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.SequencedSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -115,7 +114,7 @@ public final class Sender {
   private final long timeout;
 
   // The unfinished messages, and those to consider for the next frame, both in call order.
-  private final SequencedSet<Message> pending = new LinkedHashSet<>();
+  private final Set<Message> pending = new LinkedHashSet<>();
   private final Queue<Message> unsent = new ArrayDeque<>();
   private boolean mustRequeue;
   private final Map<String, Pause> pauses = new HashMap<>();
@@ -394,9 +393,11 @@ public final class Sender {
   /** A full window may take longer than the timeout to pass a slow link. */
   private boolean hasDelayedOthers(long now, Message stored) {
     return stored.isStreamed
-        && !stored.isFinished
         && now - stored.start >= timeout / 10
-        && pending.getFirst().equals(stored);
+        && pending.stream()
+            .filter(each -> !pauses.containsKey(each.subject))
+            .limit(1)
+            .anyMatch(stored::equals);
   }
 
   /** Restarts the timeouts of the streamed messages that wait only for their turn. */
