@@ -29,8 +29,8 @@ import org.slf4j.event.Level;
  * download continues with the files of the latest snapshot that are missing. The source verifies
  * each SST file as it sends it, and each chunk carries a checksum.
  *
- * <p>A source that rewrites its files quickly could set a download back for ever. After a setback
- * of more than half of its progress, the download therefore has the source keep its snapshots.
+ * <p>A source that rewrites its files quickly could keep a download from ending. After a setback of
+ * more than half of its progress, the download therefore has the source keep its snapshots.
  *
  * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
  * call to the source.
