@@ -171,6 +171,7 @@ final class Cursors {
       Cursor sought = Cursor.decode(before.cursor.encode());
       sought.apply(group, step);
       SubjectQueue after = scheduler.replace(before, sought, term.millis());
+      after.markRewound();
       revoke.accept(before);
       propose(after, step, committed::complete);
       after.awaitCommit();
@@ -202,6 +203,9 @@ final class Cursors {
       queue.cursor.apply(group, step);
     } else if (result.resentId() != step.id() || queue.cursor.isStoppedBy(step.id())) {
       queue.cursor.resend(result.resentId());
+    }
+    if (result.resentId() == step.id()) {
+      queue.markRewound();
     }
     changed(queue);
   }

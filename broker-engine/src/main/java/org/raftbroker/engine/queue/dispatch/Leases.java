@@ -312,6 +312,11 @@ final class Leases {
   }
 
   private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
+    // An earlier leader's lease predates a rewind in this term, although its ID and attempt match
+    // again. Repeating its settlement would undo the rewind.
+    if (queue.wasRewound()) {
+      return List.of();
+    }
     // Ignore settled IDs, which stay marked as taken only until their settlement is committed.
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
     // Reject a lease if a seek has moved the group's start past its message. Otherwise the cursor

@@ -62,6 +62,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   private boolean blocked;
   private boolean begun;
   private boolean dropped;
+  private boolean rewound;
 
   static final class Placement {
     int bucket;
@@ -264,6 +265,15 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
 
   boolean isDropped() {
     return dropped;
+  }
+
+  /** Records that a seek or resend may have reopened settled messages. */
+  void markRewound() {
+    rewound = true;
+  }
+
+  boolean wasRewound() {
+    return rewound;
   }
 
   /** Records that the IDs before the group's start are skipped. */

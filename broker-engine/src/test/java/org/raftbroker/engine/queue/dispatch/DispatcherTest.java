@@ -36,6 +36,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Cursor;
@@ -1076,6 +1077,28 @@ final class DispatcherTest {
     assertLost(worker, inherited(LeaseKind.SESSION, 3, 1), EXTEND);
     assertThat(worker.settle(valid, EXTEND)).isEqualTo(SettleStatus.SETTLED);
     assertLost(worker, inherited(LeaseKind.SESSION, 2, 1), EXTEND);
+  }
+
+  /**
+   * Regression test: a worker repeated a settlement whose result was lost in an election, which
+   * settled the rewound message without a delivery.
+   */
+  @ParameterizedTest
+  @CsvSource({"DEAD_LETTER, RESEND", "ACK, SEEK"})
+  void repeatedSettlementDoesNotUndoARewind(Settlement.Action action, Step.Kind rewind) {
+    create(settings().setStopOnDeadLetter(true));
+    leader.publish(Stream.of("a"));
+    TestWorker worker = new TestWorker(1);
+    Lease settled = worker.next();
+    worker.settle(settled, action);
+    elect();
+
+    assertThat(step(rewind, 1).getApplied()).isTrue();
+    TestWorker returned =
+        new TestWorker(worker.worker.toBuilder().setReconnects(1).addHeld(settled));
+
+    assertLost(returned, settled, action);
+    assertThat(names(returned.next())).containsExactly("a#1");
   }
 
   @ParameterizedTest
