@@ -46,7 +46,7 @@ class FaultReportTest {
       write(file, Files.readString(Repository.ROOT.resolve(file)));
     }
     write("test", "#!/bin/sh\necho \"$*\" >.test/arguments && cp -R .test/given .test/results");
-    write("testing/lint", "#!/bin/sh\necho 'FAILED: java' && exit 1");
+    write("testing/lint", "#!/bin/sh\necho \"FAILED: $(pwd -P)/java\" && exit 1");
     copyWithVersion("99.0.0-SNAPSHOT");
     write("raft/src/main/java/Applier.java", "id = last + 1");
     write("raft/src/test/java/FirstTest.java", "");
@@ -93,7 +93,7 @@ class FaultReportTest {
   }
 
   @Test
-  void rejectsAFailedScript() {
+  void rejectsAFailedScriptAndRecordsRelativePaths() {
     assertFails("lint", "all checks failed");
 
     assertThat(root.resolve(PAGE)).content().contains("**Failed**: all checks: FAILED: java");
