@@ -256,8 +256,10 @@ final class ModelReplica implements ControlledReplica, Voters {
   ObservedShard observeShard() {
     String outage =
         !reachesLeader() ? "has no leader" : node.diskMillis > 0 ? "has a slow disk" : null;
+    String publishError =
+        leads() ? shardHealth().diskFull().map(Exception::getMessage).orElse(null) : null;
     return new ObservedShard(
-        shard, outage, !reachesLeader(), false, null, drivers().leadership.servingVoters());
+        shard, outage, !reachesLeader(), false, publishError, drivers().leadership.servingVoters());
   }
 
   Replica status() {
