@@ -256,6 +256,15 @@ public abstract class ManagedReplica
         && store.reader().split().range().modulus() <= split.modulus();
   }
 
+  /** Like {@link #isBefore}, but also true while a failed replica waits for its restart. */
+  public boolean mayBeBefore(HashRange split) {
+    RocksShardStore store = reader.store();
+    ReplicaState state = lifecycle.status().state();
+    return state == ReplicaState.VOTER && store != null
+        ? store.reader().split().range().modulus() <= split.modulus()
+        : !state.isRebuilding() && isOnDisk();
+  }
+
   @Override
   public Sample sample() {
     ShardHealth shard = health.check();

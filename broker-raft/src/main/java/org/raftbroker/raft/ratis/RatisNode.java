@@ -256,6 +256,11 @@ public final class RatisNode implements AutoCloseable {
     }
 
     @Override
+    public boolean mayBeBefore(HashRange parent) {
+      return replicas.get(parent.number()).mayBeBefore(parent);
+    }
+
+    @Override
     public void start(int child, Map<String, String> voters) {
       voters.forEach(addresses::addVoter);
       shards.prepare(child + 1);

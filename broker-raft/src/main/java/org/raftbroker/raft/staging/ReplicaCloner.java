@@ -51,6 +51,9 @@ public final class ReplicaCloner {
     /** Returns whether the node has an intact replica that has not split the given range yet. */
     boolean isBefore(HashRange parent);
 
+    /** Like {@link #isBefore}, but also true while a failed replica waits for its restart. */
+    boolean mayBeBefore(HashRange parent);
+
     /** Starts a staged child replica, given the Raft addresses of its voters by member ID. */
     void start(int child, Map<String, String> voters);
 
@@ -125,12 +128,18 @@ public final class ReplicaCloner {
 
   /**
    * Records that a child replica will be copied from other nodes instead of cloned from its parent.
-   * Returns false if it has just been cloned.
+   * Returns false if it has just been cloned, or may still be cloned.
    */
   public synchronized boolean skipCloning(int child) throws IOException {
-    return child < node.shards().layout().first()
-        || data.bootstrap().claim(child, Map.of())
-        || !node.isPresent(child);
+    Layout layout = node.shards().layout();
+    if (child < layout.first()) {
+      return true;
+    }
+    // A copy needs a quorum of clones, which is lost if most of the parent's replicas give up.
+    if (!data.bootstrap().hasChildReplica(child) && node.mayBeBefore(layout.parentOf(child))) {
+      return false;
+    }
+    return data.bootstrap().claim(child, Map.of()) || !node.isPresent(child);
   }
 
   /** Returns whether the local parent replica has yet to apply the split that creates a shard. */

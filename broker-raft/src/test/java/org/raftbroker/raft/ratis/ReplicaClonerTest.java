@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -113,6 +114,43 @@ class ReplicaClonerTest {
       publish(cluster, "n3");
 
       assertEverythingIsOn(cluster, "n3");
+    }
+  }
+
+  /**
+   * Regression test: nodes whose parent replica had failed waited for a copy of the child shard,
+   * which has no quorum without them.
+   */
+  @Test
+  void followersThatFailDuringASplitCloneTheChildAfterTheirRestart() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      publish(cluster, "n1");
+      String leader = cluster.awaitLeader(0);
+      List<String> followers = ThreeReplicas.IDS.stream().filter(id -> !id.equals(leader)).toList();
+      for (String id : followers) {
+        Files.createFile(directory.resolve(id).resolve("staging")); // the clone needs a directory
+      }
+      cluster.proposeSplit(HashRange.ALL);
+      for (String id : followers) {
+        ReplicatedShard parent = cluster.node(id).shard(0);
+        await()
+            .atMost(ThreeReplicas.TIMEOUT)
+            .until(() -> parent.status().replica().problem() != null);
+      }
+
+      cluster.place(TWO_SHARDS);
+      await()
+          .during(Duration.ofSeconds(3))
+          .atMost(ThreeReplicas.TIMEOUT)
+          .until(() ->
+              followers.stream()
+                  .allMatch(id -> cluster.node(id).shard(1).status().replica().isAbsent()));
+      for (String id : followers) {
+        Files.delete(directory.resolve(id).resolve("staging"));
+      }
+
+      cluster.awaitLeader(1);
+      followers.forEach(id -> assertEverythingIsOn(cluster, id));
     }
   }
 

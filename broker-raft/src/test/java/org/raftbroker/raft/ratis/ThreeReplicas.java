@@ -134,10 +134,15 @@ final class ThreeReplicas implements AutoCloseable {
   }
 
   /** Commits the split of a range, regardless of which replicas are up. */
-  void split(HashRange range) {
+  void proposeSplit(HashRange range) {
     Map<String, String> voters = new TreeMap<>(addressById);
     voters.keySet().retainAll(IDS);
     propose(range.number(), new SplitShard(range, voters));
+  }
+
+  /** Like {@link #proposeSplit}, but also waits until the running nodes have applied the split. */
+  void split(HashRange range) {
+    proposeSplit(range);
     for (Node node : running()) {
       await()
           .atMost(TIMEOUT)

@@ -190,7 +190,7 @@ final class ModelNode {
     ModelCluster.Split split = cluster.splits.get(shard);
     return split != null
         && !replica(shard).isClaimed
-        && replica(split.parent()).state == ReplicaState.VOTER;
+        && List.of(ReplicaState.VOTER, ReplicaState.FAILED).contains(replica(split.parent()).state);
   }
 
   void tick() {
@@ -203,7 +203,9 @@ final class ModelNode {
     }
     cluster.splits.forEach((child, split) -> {
       ModelReplica parent = replica(split.parent());
-      if (!replica(child).isClaimed && parent.appliedIndex() >= split.index()) {
+      if (!replica(child).isClaimed
+          && parent.state != ReplicaState.FAILED
+          && parent.appliedIndex() >= split.index()) {
         replica(child).isClaimed = true;
         if (parent.state == ReplicaState.VOTER && split.voters().contains(id)) {
           replica(child).startAsVoter(split.index());
