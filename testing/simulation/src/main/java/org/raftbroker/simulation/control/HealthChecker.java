@@ -3,10 +3,13 @@ package org.raftbroker.simulation.control;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.raftbroker.cluster.health.ClusterHealth;
 import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.cluster.health.NodeHealth;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
@@ -25,8 +28,9 @@ final class HealthChecker {
   private static final Duration MAX_UNREPORTED_STALL = Duration.ofSeconds(90);
 
   private final ModelCluster cluster;
+  // When each shard was last fully replicated, or a problem was reported.
+  private final Map<Integer, Long> truthfulMillis = new HashMap<>();
   private List<String> pendingWork = List.of();
-  private long truthfulMillis;
   private long explainedMillis;
 
   /** What {@code brokerctl cluster --check} reported last. */
@@ -51,22 +55,34 @@ final class HealthChecker {
           problems);
     }
     long now = cluster.world.millis();
-    if (!problems.isEmpty() || cluster.groups.stream().allMatch(this::isFullyReplicated)) {
-      truthfulMillis = now;
+    for (ModelGroup group : cluster.groups) {
+      if (!problems.isEmpty() || isFullyReplicated(group)) {
+        truthfulMillis.put(group.shard, now);
+      }
+      Violation.unless(
+          now - truthfulMillis.computeIfAbsent(group.shard, _ -> now) < DETECTION_TIME.toMillis(),
+          "an under-replicated cluster reports no problem",
+          group.shard);
     }
-    Violation.unless(
-        now - truthfulMillis < DETECTION_TIME.toMillis(),
-        "an under-replicated cluster reports no problem");
 
     List<String> before = pendingWork;
     pendingWork = cluster.pendingWork();
-    if (!problems.isEmpty() || pendingWork.isEmpty() || !pendingWork.equals(before)) {
+    if (!problems.isEmpty()
+        || pendingWork.isEmpty()
+        || !pendingWork.equals(before)
+        || awaitsResume()) {
       explainedMillis = now;
     }
     Violation.unless(
         now - explainedMillis < MAX_UNREPORTED_STALL.toMillis(),
         "a stuck cluster reports no problem",
         pendingWork);
+  }
+
+  /** Returns whether an operator's pause keeps a placement from reaching the replication factor. */
+  private boolean awaitsResume() {
+    ClusterMap map = cluster.map;
+    return map.paused() && map.placements().stream().anyMatch(ids -> ids.size() < map.replicas());
   }
 
   private boolean isFullyReplicated(ModelGroup group) {
