@@ -163,11 +163,11 @@ final class PlantedBugsTest {
         "OUTCOMES.contains(settlement.getAction())",
         "false",
         "a planned election ends a lease",
-        13),
+        206),
     EVERY_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 2),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence", 11),
     NO_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers forever", 46),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers forever", 132),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
         "lowWatermark() - 1",
@@ -179,7 +179,7 @@ final class PlantedBugsTest {
         "results = new SettleStatus[count];",
         "results = new SettleStatus[count]; all.complete(java.util.Collections.nCopies(count, SettleStatus.SETTLED));",
         "a settled message returns|a failed attempt is forgotten",
-        6),
+        11),
     A_RETRY_HAS_NO_NAME(
         "broker-raft/src/main/java/org/raftbroker/raft/write/GroupCommit",
         "new Submission(origin, nextSequence++, command)",
@@ -240,7 +240,7 @@ final class PlantedBugsTest {
         "batches.moveTo(child.batches, child::owns);",
         "",
         "two workers hold the same",
-        16),
+        28),
     FOREIGN_WORK_COUNTS(
         "broker-raft/src/main/java/org/raftbroker/raft/apply/SplitRules",
         "groups.counts(group).backlog -= state.backlog(cursor);",
