@@ -260,9 +260,10 @@ public abstract class ManagedReplica
   public boolean mayBeBefore(HashRange split) {
     RocksShardStore store = reader.store();
     ReplicaState state = lifecycle.status().state();
-    return state == ReplicaState.VOTER && store != null
-        ? store.reader().split().range().modulus() <= split.modulus()
-        : !state.isRebuilding() && isOnDisk();
+    if (state == ReplicaState.VOTER && store != null) {
+      return store.reader().split().range().modulus() <= split.modulus();
+    }
+    return !state.isRebuilding() && isOnDisk();
   }
 
   @Override
