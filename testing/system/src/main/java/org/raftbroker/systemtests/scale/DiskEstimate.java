@@ -12,8 +12,8 @@ public record DiskEstimate(Set<ScaleStep> steps, long loadBytesPerSecond, Durati
   /** The nodes' disk reserve, and their Raft logs. */
   private static final long FIXED_BYTES = 4L << 30;
 
-  /** The default of raft.catchUpBytesPerSecond. */
-  private static final long COPY_BYTES_PER_SECOND = 64L << 20;
+  /** Half of the default rate limit, because the copy shares the CPUs with the load. */
+  private static final long COPY_BYTES_PER_SECOND = 32L << 20;
 
   private static final long SIZE_STEP = 64L << 20;
 

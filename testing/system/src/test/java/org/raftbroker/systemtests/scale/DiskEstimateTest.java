@@ -22,6 +22,14 @@ class DiskEstimateTest {
     assertThat(all.largestSize(12 * GIB, GIB)).isZero();
   }
 
+  /** On two Zen 3 cores, such a run had used 70 GiB when the first of three replicas had moved. */
+  @Test
+  void allowsForCopiesThatDoNotReachTheRateLimit() {
+    long twoMoreReplicas = 2 * 9 * GIB;
+
+    assertThat(all.neededBytes(7 * GIB)).isGreaterThan(70 * GIB + twoMoreReplicas);
+  }
+
   @Test
   void countsTheLoadAndOnlyTheSelectedSteps() {
     var absence = new DiskEstimate(Set.of(ScaleStep.ABSENCE), GIB, Duration.ofSeconds(2));
