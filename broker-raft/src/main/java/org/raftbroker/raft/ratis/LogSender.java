@@ -299,6 +299,8 @@ final class LogSender extends LogAppenderBase {
       lastSent = TermIndex.valueOf(request.getEntries(entries - 1));
     }
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
+    // A new sender assumes an empty learner until this reply. The health poll must not act on that.
+    needsSnapshot = needsSnapshot && lacksEntries();
   }
 
   /**
@@ -367,6 +369,11 @@ final class LogSender extends LogAppenderBase {
           // knowledge.
           long committed =
               Math.min(reply.getFollowerCommit(), getRaftLog().getLastCommittedIndex());
+          if (follower.getNextIndex() == RaftLog.LEAST_VALID_LOG_INDEX) {
+            // After a crash, a learner's commit index is behind its log, and the entries in between
+            // may have been purged here. The next request's consistency check verifies this guess.
+            follower.updateNextIndex(Math.min(reply.getNextIndex(), getRaftLog().getNextIndex()));
+          }
           follower.updateMatchIndex(committed);
           follower.updateNextIndex(committed + 1);
         }

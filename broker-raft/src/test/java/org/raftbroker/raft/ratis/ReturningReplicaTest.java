@@ -18,6 +18,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.NewMessages;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.cluster.ListSnapshotRequest;
@@ -142,6 +144,50 @@ class ReturningReplicaTest {
     }
   }
 
+  /**
+   * Regression test: a new leader asked a learner for a second snapshot. It released the log that
+   * the learner needed, and a learner without room for a second copy deleted its first.
+   */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void learnerContinuesWithTheLogAfterAnElection(boolean crashes) throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
+      cluster.place(List.of(ThreeReplicas.IDS));
+      publish(cluster, 700); // the download outlasts the publishes below
+      cluster.stop("n3");
+      DurableFiles.deleteTree(directory.resolve("n3"));
+      cluster.start("n3");
+      await().atMost(TIMEOUT).until(() -> downloadedBytes(cluster) > 0);
+      publish(cluster, 200);
+      // Ratis promotes a learner that lacks fewer than a thousand entries.
+      for (int i = 0; i < 1_100; i++) {
+        cluster.node("n1").publish(ORDERS, "small");
+        head++;
+      }
+      ThreeReplicas.Node before = cluster.node("n3");
+      await().atMost(TIMEOUT).until(() -> !before.appliedIds.isEmpty() && !isCopying(before));
+      if (crashes) {
+        failWithUnappliedEntries(cluster, before);
+      }
+      String leader = cluster.awaitLeader(0);
+
+      cluster.stop(leader);
+      assertThat(before.appliedIds).as("it is still behind").doesNotContain(head);
+      if (crashes) {
+        cluster.stop("n3");
+        cluster.start("n3");
+      }
+      cluster.start(leader);
+
+      ThreeReplicas.Node learner = cluster.node("n3");
+      await()
+          .atMost(TIMEOUT)
+          .pollInterval(Duration.ofMillis(10))
+          .failFast("the leader asked for a second snapshot", () -> isCopying(learner))
+          .until(() -> learner.appliedIds.contains(head));
+    }
+  }
+
   /** Regression test: a download kept the source's old snapshot for ten minutes. */
   @Test
   void deletionDeadlineEndsTheLeaseOfADownload() throws IOException {
@@ -220,6 +266,25 @@ class ReturningReplicaTest {
 
   private Path group(String id) {
     return directory.resolve(id + "/raft/" + RaftGroupHandle.id("test", 0).getUuid());
+  }
+
+  /** Fails a replica once the others have purged entries that are only in its log. */
+  private static void failWithUnappliedEntries(ThreeReplicas cluster, ThreeReplicas.Node node) {
+    node.applying.lock();
+    try {
+      long soon = node.ratis.replicas.get(0).appliedIndex() + 10;
+      await()
+          .atMost(TIMEOUT)
+          .until(() -> Stream.of("n1", "n2").allMatch(id -> cluster.node(id).firstIndex(0) > soon));
+      node.failsToApply = true;
+    } finally {
+      node.applying.unlock();
+    }
+  }
+
+  private static boolean isCopying(ThreeReplicas.Node node) {
+    CatchUpStatus status = node.shard(0).status().replica().catchUp();
+    return status != null && status.isSnapshot();
   }
 
   private static long downloadedBytes(ThreeReplicas cluster) {
