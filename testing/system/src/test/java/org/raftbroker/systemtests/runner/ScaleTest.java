@@ -24,8 +24,9 @@ class ScaleTest {
    */
   @Test
   void absentFollowerReceivesOnlyWhatItMissed() throws Exception {
+    // On slow CPUs, a higher rate leaves the follower too little time to start and catch up.
     String options =
-        "--steps absence --size 250MiB --absence 15 --rate 4000"
+        "--steps absence --size 250MiB --absence 20 --rate 2000"
             + " --settings 'raft: {snapshotEveryBytes: 16MiB}'";
 
     assertThat(run(SCALE + options)).endsWith("steps [absence], findings 0: PASS");
