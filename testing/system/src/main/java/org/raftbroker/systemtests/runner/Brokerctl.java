@@ -12,6 +12,7 @@ import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionTimeoutException;
+import org.raftbroker.systemtests.cluster.CpuPriority;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
 /** Runs the real {@code bin/brokerctl} as an operator would. Thread-safe. */
@@ -90,12 +91,13 @@ final class Brokerctl {
 
   /** Starts a command that runs until the caller destroys it. */
   Process start(Path output, String... arguments) throws IOException {
-    return start(output, withTimeout(arguments));
+    return start(List.of(), output, withTimeout(arguments));
   }
 
-  private static Process start(Path output, List<String> arguments) throws IOException {
-    ProcessBuilder builder =
-        new ProcessBuilder(ServerProgram.launcher().resolveSibling("brokerctl").toString());
+  private static Process start(List<String> prefix, Path output, List<String> arguments)
+      throws IOException {
+    ProcessBuilder builder = new ProcessBuilder(new ArrayList<>(prefix));
+    builder.command().add(ServerProgram.launcher().resolveSibling("brokerctl").toString());
     builder.command().addAll(arguments);
     return builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
   }
@@ -137,7 +139,8 @@ final class Brokerctl {
 
   private static Result execute(List<String> arguments) throws IOException, InterruptedException {
     Path output = Files.createTempFile("raftbroker-brokerctl", ".log");
-    Process process = start(output, arguments);
+    // An operator has CPUs of their own. Beside a busy cluster, the JVM can take minutes to start.
+    Process process = start(CpuPriority.highPrefix(), output, arguments);
     try {
       if (!process.waitFor(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
         throw new IllegalStateException(

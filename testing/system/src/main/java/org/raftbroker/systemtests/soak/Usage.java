@@ -9,6 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.CpuPriority;
 
 /**
  * The resources that a node uses.
@@ -41,12 +42,42 @@ public record Usage(long liveHeapBytes, long threads, long openFiles) {
    * count.
    */
   private static long liveHeapBytes(long pid) {
-    String histogram = jcmd(pid, "GC.class_histogram");
+    // On saturated CPUs, the pause would otherwise last for seconds and cause an election.
+    String collector = vmThread(pid);
+    CpuPriority.set(collector, true);
+    String histogram;
+    try {
+      histogram = jcmd(pid, "GC.class_histogram");
+    } finally {
+      CpuPriority.set(collector, false);
+    }
     Matcher total = TOTAL.matcher(histogram);
     if (!total.find()) {
       throw new IllegalStateException("the jcmd output has no heap total: " + histogram);
     }
     return Long.parseLong(total.group(1));
+  }
+
+  /** Returns the ID of the thread that works while the JVM is paused. */
+  private static String vmThread(long pid) {
+    try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid, "task"))) {
+      return threads
+          .filter(Usage::isVmThread)
+          .findFirst()
+          .orElseThrow(() -> new IllegalStateException("process " + pid + " has no VM thread"))
+          .getFileName()
+          .toString();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static boolean isVmThread(Path thread) {
+    try {
+      return Files.readString(thread.resolve("comm")).strip().equals("VM Thread");
+    } catch (IOException e) {
+      return false; // the thread has ended
+    }
   }
 
   private static String jcmd(long pid, String command) {
