@@ -5,7 +5,7 @@ import java.util.function.LongSupplier;
 
 /**
  * Throttles the snapshots that this node receives, and the log entries for its learners. The rate
- * limit is shared by all replicas. It also applies backpressure to the senders, because each sender
+ * limit is shared by all replicas. It also applies backpressure to the senders, because each thread
  * has one request in flight at a time. Entries for voters are never delayed, because the quorum may
  * need them. Thread-safe; blocks.
  */

@@ -7,9 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Properties;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -34,7 +34,7 @@ final class PartialSnapshot {
   private static final long SYNC_BYTES = 8L << 20;
 
   private final Path directory;
-  private final Deque<SnapshotFile> missing = new ArrayDeque<>();
+  private final Set<SnapshotFile> missing = new LinkedHashSet<>();
   private @Nullable String source;
   private long receivedBytes;
 
@@ -95,26 +95,26 @@ final class PartialSnapshot {
     }
   }
 
-  /** Returns the file to receive next, or null if the selected snapshot is complete. */
-  @Nullable SnapshotFile next() {
-    return missing.peek();
+  /** Returns a view of the selected snapshot's incomplete files, in the order of its listing. */
+  Set<SnapshotFile> missing() {
+    return Collections.unmodifiableSet(missing);
   }
 
-  /** Returns how much of the next file has been received. */
-  long offset() throws IOException {
-    return Files.exists(incomplete()) ? Files.size(incomplete()) : 0;
+  /** Returns how much of a missing file has been received. */
+  long offset(SnapshotFile file) throws IOException {
+    return Files.exists(incomplete(file)) ? Files.size(incomplete(file)) : 0;
   }
 
-  private Path incomplete() {
-    return directory.resolve(missing.element().getTag() + INCOMPLETE);
+  private Path incomplete(SnapshotFile file) {
+    return directory.resolve(file.getTag() + INCOMPLETE);
   }
 
-  /** Appends to the next file. After a failure, the file starts over. */
-  void append(ByteBuffer data) throws IOException {
-    SnapshotFile file = missing.element();
+  /** Appends to a missing file. After a failure, the file starts over. */
+  void append(SnapshotFile file, ByteBuffer data) throws IOException {
+    Path incomplete = incomplete(file);
     long size;
     try (FileChannel out =
-        FileChannel.open(incomplete(), StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+        FileChannel.open(incomplete, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
       long before = out.size();
       while (data.hasRemaining()) {
         out.write(data);
@@ -127,13 +127,13 @@ final class PartialSnapshot {
       receivedBytes += size - before;
     } catch (IOException e) {
       // A failed fsync may have dropped earlier writes, and a later fsync would not report that.
-      Files.deleteIfExists(incomplete());
+      Files.deleteIfExists(incomplete);
       throw e;
     }
     if (size == file.getBytes()) {
-      Files.move(incomplete(), directory.resolve(file.getTag()), StandardCopyOption.ATOMIC_MOVE);
+      Files.move(incomplete, directory.resolve(file.getTag()), StandardCopyOption.ATOMIC_MOVE);
       DurableFiles.sync(directory);
-      missing.remove();
+      missing.remove(file);
     }
   }
 

@@ -4,7 +4,14 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -32,6 +39,9 @@ import org.slf4j.event.Level;
  * <p>A source that rewrites its files quickly could keep a download from ending. After a setback of
  * more than half of its progress, the download therefore has the source keep its snapshots.
  *
+ * <p>Several files are received at once. One request at a time would leave the two disks and the
+ * network waiting for each other, and stay below the rate limit.
+ *
  * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
  * call to the source.
  */
@@ -48,6 +58,9 @@ public final class SnapshotDownload {
 
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  /** The threads that a node's downloads share in addition to their own. Each holds one chunk. */
+  static final int EXTRA_THREADS = 3;
+
   private final int shard;
   private final Context context;
   private final AtomicBoolean isRunning = new AtomicBoolean();
@@ -63,8 +76,9 @@ public final class SnapshotDownload {
   private boolean keepsSnapshot;
   private boolean isClosed;
 
+  private volatile long sourceSeenNanos;
+
   // Confined to the thread that calls step().
-  private long sourceSeenNanos;
   private boolean isFailing;
 
   /** The other nodes' snapshots. Calls block. */
@@ -84,7 +98,17 @@ public final class SnapshotDownload {
       CatchUpThrottle throttle,
       SnapshotReservations reservations,
       LongSupplier nanoClock,
-      Executor threads) {}
+      Executor threads,
+      Semaphore extraThreads) {
+    public Context(
+        Sources sources,
+        CatchUpThrottle throttle,
+        SnapshotReservations reservations,
+        LongSupplier nanoClock,
+        Executor threads) {
+      this(sources, throttle, reservations, nanoClock, threads, new Semaphore(EXTRA_THREADS));
+    }
+  }
 
   private record Request(String leaderId, long minIndex, long nanos) {}
 
@@ -137,7 +161,7 @@ public final class SnapshotDownload {
     }
   }
 
-  /** Lists the snapshot or receives one chunk. Returns whether there is more to do. */
+  /** Lists the snapshot or receives its files. Returns whether there is more to do. */
   private boolean step() {
     Request request = requested;
     if (request == null || !isRequested()) {
@@ -163,29 +187,21 @@ public final class SnapshotDownload {
   private boolean advance(Request request) throws IOException {
     String source;
     String resumed;
-    ReadSnapshotRequest next = null;
+    Queue<SnapshotFile> unclaimed = new ConcurrentLinkedQueue<>();
     synchronized (this) {
       if (isClosed) {
         return false;
       }
       source = source(request);
       resumed = source.equals(files.source()) ? listedName : "";
-      if (listing != null && listing.getIndex() >= request.minIndex) {
-        SnapshotFile file = files.next();
-        if (file == null) {
+      if (isListed(request)) {
+        if (files.missing().isEmpty()) {
           return false;
         }
-        next =
-            ReadSnapshotRequest.newBuilder()
-                .setShard(shard)
-                .setSnapshot(listing.getName())
-                .setFile(file)
-                .setOffset(files.offset())
-                .setKeepSnapshot(keepsSnapshot)
-                .build();
+        unclaimed.addAll(files.missing());
       }
     }
-    if (next == null) {
+    if (unclaimed.isEmpty()) {
       var asked =
           ListSnapshotRequest.newBuilder()
               .setShard(shard)
@@ -195,12 +211,67 @@ public final class SnapshotDownload {
       sourceSeenNanos = now();
       select(source, listed);
     } else {
-      SnapshotChunk chunk = context.sources.read(source, next);
-      sourceSeenNanos = now();
-      append(next, chunk);
-      context.throttle.acquire(chunk.getData().size());
+      receiveInParallel(source, unclaimed);
     }
     return true;
+  }
+
+  private synchronized boolean isListed(Request request) {
+    return listing != null && listing.getIndex() >= request.minIndex;
+  }
+
+  /** Returns only when all threads have ended, so that none of them outlives the listing. */
+  private void receiveInParallel(String source, Queue<SnapshotFile> unclaimed) throws IOException {
+    Runnable receiver = () -> receive(source, unclaimed);
+    List<CompletableFuture<Void>> receivers = new ArrayList<>();
+    for (int extra = context.extraThreads.drainPermits(); extra > 0; extra--) {
+      receivers.add(
+          CompletableFuture.runAsync(receiver, context.threads)
+              .whenComplete((_, _) -> context.extraThreads.release()));
+    }
+    receivers.add(CompletableFuture.runAsync(receiver, Runnable::run));
+    try {
+      CompletableFuture.allOf(receivers.toArray(CompletableFuture<?>[]::new)).join();
+    } catch (CompletionException e) {
+      if (e.getCause() instanceof UncheckedIOException failure) {
+        throw failure.getCause();
+      }
+      throw e;
+    }
+  }
+
+  private void receive(String source, Queue<SnapshotFile> unclaimed) {
+    try {
+      for (SnapshotFile file = unclaimed.poll(); file != null; file = unclaimed.poll()) {
+        for (var read = nextRead(file); read != null; read = nextRead(file)) {
+          SnapshotChunk chunk = context.sources.read(source, read);
+          sourceSeenNanos = now();
+          append(read, chunk);
+          context.throttle.acquire(chunk.getData().size());
+        }
+      }
+    } catch (IOException e) {
+      synchronized (this) {
+        listing = null; // stops the other threads
+      }
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns null if the file is complete, or the download has stopped or needs a new listing. */
+  private synchronized @Nullable ReadSnapshotRequest nextRead(SnapshotFile file)
+      throws IOException {
+    Request request = requested;
+    boolean continues = !isClosed && request != null && isRequested() && isListed(request);
+    return continues && files.missing().contains(file)
+        ? ReadSnapshotRequest.newBuilder()
+            .setShard(shard)
+            .setSnapshot(listedName)
+            .setFile(file)
+            .setOffset(files.offset(file))
+            .setKeepSnapshot(keepsSnapshot)
+            .build()
+        : null;
   }
 
   /** Waits for a failed source as long as it would take to receive its files from the leader. */
@@ -261,7 +332,7 @@ public final class SnapshotDownload {
         || (data.isEmpty() && leftBytes > 0)) {
       throw new IOException("a chunk of " + read.getFile().getName() + " was corrupted in transit");
     }
-    files.append(data.asReadOnlyByteBuffer());
+    files.append(read.getFile(), data.asReadOnlyByteBuffer());
     context.reservations.received(shard, data.size());
     publishProgress();
   }
@@ -281,7 +352,7 @@ public final class SnapshotDownload {
     if (listing != null) {
       next.setTerm(listing.getTerm())
           .setIndex(listing.getIndex())
-          .setComplete(files.next() == null);
+          .setComplete(files.missing().isEmpty());
     }
     progress = next.build();
   }
@@ -292,7 +363,7 @@ public final class SnapshotDownload {
    * @throws IOException unless the snapshot with the given index is complete
    */
   public synchronized void linkInto(Path target, long index) throws IOException {
-    if (isClosed || listing == null || listing.getIndex() != index || files.next() != null) {
+    if (isClosed || listing == null || listing.getIndex() != index || !files.missing().isEmpty()) {
       throw new IOException("the snapshot with index " + index + " has not been downloaded");
     }
     try {

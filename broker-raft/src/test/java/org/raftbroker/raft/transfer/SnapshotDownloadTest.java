@@ -2,17 +2,21 @@ package org.raftbroker.raft.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -23,15 +27,17 @@ import org.raftbroker.proto.cluster.ReadSnapshotRequest;
 import org.raftbroker.proto.cluster.SnapshotChunk;
 import org.raftbroker.proto.cluster.SnapshotListing;
 
-/** Runs each download on the calling thread. A file's content is its name, four bytes per chunk. */
+/** Runs most downloads on the calling thread. A file's content is its name, in four-byte chunks. */
 final class SnapshotDownloadTest {
   @TempDir Path directory;
 
   private final Map<String, List<String>> filesByMember =
       new HashMap<>(
           Map.of("n1", List.of("0001.sst", "0002.sst", "0003.sst"), "n2", List.of("0001.sst")));
-  private final List<String> reads = new ArrayList<>();
-  private final List<String> resumed = new ArrayList<>();
+  private final List<String> reads = new CopyOnWriteArrayList<>();
+  private final List<String> resumed = new CopyOnWriteArrayList<>();
+  private final Semaphore extraThreads = new Semaphore(1);
+  private Executor threads = Runnable::run;
   private int keptReads;
   private long index = 10;
   private long roomBytes = 1_000;
@@ -57,7 +63,8 @@ final class SnapshotDownloadTest {
             new CatchUpThrottle(1, () -> throttleNanos.addAndGet(TimeUnit.HOURS.toNanos(1))),
             new SnapshotReservations(() -> roomBytes, () -> nanos),
             () -> nanos,
-            Runnable::run);
+            task -> threads.execute(task),
+            extraThreads);
     download = new SnapshotDownload(0, directory.resolve("tmp/download"), context);
   }
 
@@ -76,6 +83,49 @@ final class SnapshotDownloadTest {
 
     assertThat(reads).hasSize(6).doesNotHaveDuplicates();
     assertThat(resumed).containsExactly("", "snapshot 10");
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  @Test
+  void receivesAsManyFilesAtOnceAsTheNodeHasThreads() throws IOException {
+    Semaphore responses = new Semaphore(0);
+    fault =
+        (_, chunk) -> {
+          responses.acquireUninterruptibly();
+          return chunk;
+        };
+    threads = Thread.ofPlatform().daemon()::start;
+
+    download.request("n1", 10);
+
+    await().during(Duration.ofMillis(100)).until(() -> responses.getQueueLength() == 2);
+    responses.release(6);
+    await().until(() -> download.progress().getComplete() && extraThreads.availablePermits() == 1);
+    assertThat(reads).hasSize(6).doesNotHaveDuplicates();
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  /** A late chunk could otherwise be appended to a file that another thread has resumed. */
+  @Test
+  void failureStopsTheOtherThreadsBeforeTheNextListing() throws IOException {
+    Semaphore lateResponse = new Semaphore(0);
+    AtomicInteger calls = new AtomicInteger();
+    fault =
+        (_, chunk) -> {
+          switch (calls.incrementAndGet()) {
+            case 1 -> lateResponse.acquireUninterruptibly();
+            case 2 -> throw new IOException("connection reset");
+            default -> assertThat(resumed).as("listings before the next read").hasSize(2);
+          }
+          return chunk;
+        };
+    threads = Thread.ofPlatform().daemon()::start;
+
+    download.request("n1", 10);
+
+    await().during(Duration.ofMillis(500)).until(() -> calls.get() == 2 && resumed.size() == 1);
+    lateResponse.release();
+    await().until(() -> download.progress().getComplete());
     assertInstalls("0001.sst", "0002.sst", "0003.sst");
   }
 
