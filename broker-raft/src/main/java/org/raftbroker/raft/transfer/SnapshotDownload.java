@@ -220,16 +220,24 @@ public final class SnapshotDownload {
     return listing != null && listing.getIndex() >= request.minIndex;
   }
 
-  /** Returns only when all threads have ended, so that none of them outlives the listing. */
+  /**
+   * Returns when all threads have ended, so that none of them outlives the listing. If one fails,
+   * the others continue, because the source may only be rejecting further connections.
+   */
   private void receiveInParallel(String source, Queue<SnapshotFile> unclaimed) throws IOException {
-    Runnable receiver = () -> receive(source, unclaimed);
     List<CompletableFuture<Void>> receivers = new ArrayList<>();
-    for (int extra = context.extraThreads.drainPermits(); extra > 0; extra--) {
-      receivers.add(
-          CompletableFuture.runAsync(receiver, context.threads)
-              .whenComplete((_, _) -> context.extraThreads.release()));
-    }
-    receivers.add(CompletableFuture.runAsync(receiver, Runnable::run));
+    // Unlike runAsync, thenRunAsync also captures the failure to start a thread.
+    var started = CompletableFuture.completedFuture(source);
+    Runnable addThreads =
+        () -> {
+          for (int free = context.extraThreads.drainPermits(); free > 0; free--) {
+            receivers.add(
+                started
+                    .thenRunAsync(() -> receive(source, unclaimed, () -> {}), context.threads)
+                    .whenComplete((_, _) -> context.extraThreads.release()));
+          }
+        };
+    receivers.add(started.thenRun(() -> receive(source, unclaimed, addThreads)));
     try {
       CompletableFuture.allOf(receivers.toArray(CompletableFuture<?>[]::new)).join();
     } catch (CompletionException e) {
@@ -240,9 +248,11 @@ public final class SnapshotDownload {
     }
   }
 
-  private void receive(String source, Queue<SnapshotFile> unclaimed) {
+  private void receive(String source, Queue<SnapshotFile> unclaimed, Runnable beforeEachFile) {
     try {
-      for (SnapshotFile file = unclaimed.poll(); file != null; file = unclaimed.poll()) {
+      while (!unclaimed.isEmpty()) {
+        beforeEachFile.run();
+        SnapshotFile file = unclaimed.poll();
         for (var read = nextRead(file); read != null; read = nextRead(file)) {
           SnapshotChunk chunk = context.sources.read(source, read);
           sourceSeenNanos = now();
@@ -251,19 +261,16 @@ public final class SnapshotDownload {
         }
       }
     } catch (IOException e) {
-      synchronized (this) {
-        listing = null; // stops the other threads
-      }
       throw new UncheckedIOException(e);
     }
   }
 
-  /** Returns null if the file is complete, or the download has stopped or needs a new listing. */
-  private synchronized @Nullable ReadSnapshotRequest nextRead(SnapshotFile file)
+  /** Returns null unless the file is missing, and the download continues with this listing. */
+  private synchronized @Nullable ReadSnapshotRequest nextRead(@Nullable SnapshotFile file)
       throws IOException {
     Request request = requested;
     boolean continues = !isClosed && request != null && isRequested() && isListed(request);
-    return continues && files.missing().contains(file)
+    return continues && file != null && files.missing().contains(file)
         ? ReadSnapshotRequest.newBuilder()
             .setShard(shard)
             .setSnapshot(listedName)

@@ -2,6 +2,7 @@ package org.raftbroker.raft.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
@@ -107,7 +108,7 @@ final class SnapshotDownloadTest {
 
   /** A late chunk could otherwise be appended to a file that another thread has resumed. */
   @Test
-  void failureStopsTheOtherThreadsBeforeTheNextListing() throws IOException {
+  void nextListingWaitsForAllThreads() throws IOException {
     Semaphore lateResponse = new Semaphore(0);
     AtomicInteger calls = new AtomicInteger();
     fault =
@@ -115,7 +116,7 @@ final class SnapshotDownloadTest {
           switch (calls.incrementAndGet()) {
             case 1 -> lateResponse.acquireUninterruptibly();
             case 2 -> throw new IOException("connection reset");
-            default -> assertThat(resumed).as("listings before the next read").hasSize(2);
+            default -> {}
           }
           return chunk;
         };
@@ -126,6 +127,44 @@ final class SnapshotDownloadTest {
     await().during(Duration.ofMillis(500)).until(() -> calls.get() == 2 && resumed.size() == 1);
     lateResponse.release();
     await().until(() -> download.progress().getComplete());
+    assertThat(reads).as("the late chunk counts").hasSize(6).doesNotHaveDuplicates();
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  @Test
+  void usesAThreadThatAnotherDownloadHasReleased() {
+    extraThreads.drainPermits();
+    AtomicInteger started = new AtomicInteger();
+    threads =
+        task -> {
+          started.incrementAndGet();
+          task.run();
+        };
+    fault =
+        (sent, chunk) -> {
+          extraThreads.release(sent == 0 ? 1 : 0);
+          return chunk;
+        };
+
+    download.request("n1", 10);
+
+    assertThat(started).as("the download's own thread, and one more").hasValue(2);
+  }
+
+  @Test
+  void threadThatCannotStartCostsNeitherFilesNorItsPermit() throws IOException {
+    AtomicInteger started = new AtomicInteger();
+    threads =
+        task -> {
+          if (started.incrementAndGet() > 1) {
+            throw new OutOfMemoryError("unable to create native thread");
+          }
+          task.run();
+        };
+
+    assertThatThrownBy(() -> download.request("n1", 10)).hasCauseInstanceOf(OutOfMemoryError.class);
+
+    assertThat(extraThreads.availablePermits()).isOne();
     assertInstalls("0001.sst", "0002.sst", "0003.sst");
   }
 
