@@ -40,8 +40,8 @@ final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
   /**
-   * The minimum delay between passes, as a multiple of the time that the previous pass spent
-   * scanning for messages to evict.
+   * The minimum delay between passes, as a multiple of the time that the previous pass spent on
+   * subjects with nothing to evict.
    */
   private static final int PAUSE_FACTOR = 30;
 
@@ -68,7 +68,7 @@ final class Evictor {
   private long candidateBytes;
 
   private @Nullable SubjectCursor subjects;
-  private long searchNanos;
+  private long wastedNanos;
   private long earliestPassNanos;
   private long nextPassNanos;
   private long nextFullPassNanos;
@@ -207,7 +207,7 @@ final class Evictor {
               : Math.max(
                   lastEvictableId(known.subject(), state, localBytes - batch.bytes()),
                   lastOverdueId(known.subject(), state));
-      searchNanos += context.nanoTime() - startNanos;
+      wastedNanos += fromId > toId ? context.nanoTime() - startNanos : 0;
       if (fromId > toId || batch.add(known.subject(), fromId, toId) == toId) {
         countedBytes += state == null ? 0 : remainingBytes(state, Math.max(fromId, toId + 1));
         if (state != null && Math.max(fromId - 1, toId) < state.head().messageId()) {
@@ -267,12 +267,12 @@ final class Evictor {
     localBytes = countedBytes;
     passesOverBudget = localBytes > budgetBytes() ? Math.min(2, passesOverBudget + 1) : 0;
     earliestPassNanos =
-        context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * searchNanos;
+        context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * wastedNanos;
     nextPassNanos = hasPassFailed ? earliestPassNanos : nextPassNanos;
     failedPasses = hasPassFailed ? failedPasses + 1 : 0;
     hasPassFailed = false;
     subjects = null;
     countedBytes = 0;
-    searchNanos = 0;
+    wastedNanos = 0;
   }
 }

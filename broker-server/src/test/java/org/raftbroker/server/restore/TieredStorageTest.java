@@ -193,6 +193,22 @@ class TieredStorageTest {
     assertThat(tail.completeTo()).isLessThanOrEqualTo(3L + tail.messages().size());
   }
 
+  /** Regression test: a pass that evicted many subjects delayed the next by 20 minutes. */
+  @Test
+  void productivePassDoesNotDelayTheNext() throws Exception {
+    run(80);
+    now = now.plusSeconds(40);
+    replica.afterRead = () -> now = now.plusSeconds(10);
+    node.step(-1);
+    replica.afterRead = () -> {};
+    assertThat(evictedId()).isEqualTo(3);
+
+    replica.publish(Stream.of("orders"));
+    run(150);
+
+    assertThat(evictedId()).isEqualTo(4);
+  }
+
   /** Regression test: each message was verified with its own query as soon as it was old enough. */
   @Test
   void evictsASteadySubjectInRuns() throws Exception {
