@@ -45,6 +45,8 @@ final class Evictor {
    */
   private static final int PAUSE_FACTOR = 30;
 
+  private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
+
   private static final int PASSES_PER_RETENTION = 4;
   private static final Duration MAX_PASS_INTERVAL = Duration.ofHours(1);
 
@@ -266,8 +268,8 @@ final class Evictor {
   private void finishPass() {
     localBytes = countedBytes;
     passesOverBudget = localBytes > budgetBytes() ? Math.min(2, passesOverBudget + 1) : 0;
-    earliestPassNanos =
-        context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * wastedNanos;
+    long pauseNanos = (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * wastedNanos;
+    earliestPassNanos = context.nanoTime() + Math.min(pauseNanos, MAX_PAUSE.toNanos());
     nextPassNanos = hasPassFailed ? earliestPassNanos : nextPassNanos;
     failedPasses = hasPassFailed ? failedPasses + 1 : 0;
     hasPassFailed = false;

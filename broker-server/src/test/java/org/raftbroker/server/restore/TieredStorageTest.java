@@ -209,6 +209,27 @@ class TieredStorageTest {
     assertThat(evictedId()).isEqualTo(4);
   }
 
+  @Test
+  void slowPassWithNothingToEvictDelaysTheNextByAtMostFiveMinutes() throws Exception {
+    run(40);
+    now = now.plusSeconds(30);
+    AtomicInteger slowReads = new AtomicInteger();
+    replica.afterRead =
+        () -> {
+          if (StackWalker.getInstance()
+                  .walk(frames -> frames.anyMatch(each -> each.getClassName().endsWith("Evictor")))
+              && slowReads.getAndIncrement() == 0) {
+            now = now.plusSeconds(20);
+          }
+        };
+    node.step(-1);
+
+    run(290);
+    assertThat(evictedId()).isZero();
+    run(20);
+    assertThat(evictedId()).isEqualTo(3);
+  }
+
   /** Regression test: each message was verified with its own query as soon as it was old enough. */
   @Test
   void evictsASteadySubjectInRuns() throws Exception {
