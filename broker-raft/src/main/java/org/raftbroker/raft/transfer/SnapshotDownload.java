@@ -40,9 +40,10 @@ import org.slf4j.event.Level;
  * more than half of its progress, the download therefore has the source keep its snapshots.
  *
  * <p>Several files are received at once. One request at a time would leave the two disks and the
- * network waiting for each other, and stay below the rate limit.
+ * network waiting for each other, and stay below the rate limit. On a slow link, the threads take
+ * turns, because the source's heartbeats and log entries would queue behind their chunks.
  *
- * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no lock is held during a
+ * <p>Thread-safe. {@link #request} and {@link #progress} do not block, and no method waits for a
  * call to the source.
  */
 public final class SnapshotDownload {
@@ -61,6 +62,9 @@ public final class SnapshotDownload {
   /** The threads that a node's downloads share in addition to their own. Each holds one chunk. */
   static final int EXTRA_THREADS = 3;
 
+  /** A link is slow if a chunk arrives at less than 5 MB/s, or about 100 ms for a full chunk. */
+  private static final long SLOW_NANOS_PER_BYTE = 200;
+
   private final int shard;
   private final Context context;
   private final AtomicBoolean isRunning = new AtomicBoolean();
@@ -77,6 +81,8 @@ public final class SnapshotDownload {
   private boolean isClosed;
 
   private volatile long sourceSeenNanos;
+  private volatile boolean isLinkSlow = true;
+  private final Object turn = new Object();
 
   // Confined to the thread that calls step().
   private boolean isFailing;
@@ -254,14 +260,35 @@ public final class SnapshotDownload {
         beforeEachFile.run();
         SnapshotFile file = unclaimed.poll();
         for (var read = nextRead(file); read != null; read = nextRead(file)) {
-          SnapshotChunk chunk = context.sources.read(source, read);
-          sourceSeenNanos = now();
+          SnapshotChunk chunk = read(source, read);
           append(read, chunk);
           context.throttle.acquire(chunk.getData().size());
         }
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
+    }
+  }
+
+  private SnapshotChunk read(String source, ReadSnapshotRequest request) throws IOException {
+    if (isLinkSlow) {
+      synchronized (turn) {
+        return timedRead(source, request);
+      }
+    }
+    return timedRead(source, request);
+  }
+
+  private SnapshotChunk timedRead(String source, ReadSnapshotRequest request) throws IOException {
+    long beginNanos = now();
+    try {
+      SnapshotChunk chunk = context.sources.read(source, request);
+      sourceSeenNanos = now();
+      isLinkSlow = now() - beginNanos > chunk.getData().size() * SLOW_NANOS_PER_BYTE;
+      return chunk;
+    } catch (IOException e) {
+      isLinkSlow = true;
+      throw e;
     }
   }
 

@@ -1,6 +1,7 @@
 package org.raftbroker.raft.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -13,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -23,6 +25,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.cluster.ListSnapshotRequest;
 import org.raftbroker.proto.cluster.ReadSnapshotRequest;
 import org.raftbroker.proto.cluster.SnapshotChunk;
@@ -98,11 +102,46 @@ final class SnapshotDownloadTest {
     threads = Thread.ofPlatform().daemon()::start;
 
     download.request("n1", 10);
+    awaitWaitingReads(responses, 1);
+    responses.release();
 
-    await().during(Duration.ofMillis(100)).until(() -> responses.getQueueLength() == 2);
-    responses.release(6);
+    awaitWaitingReads(responses, 2);
+    responses.release(5);
     await().until(() -> download.progress().getComplete() && extraThreads.availablePermits() == 1);
     assertThat(reads).hasSize(6).doesNotHaveDuplicates();
+    assertInstalls("0001.sst", "0002.sst", "0003.sst");
+  }
+
+  /**
+   * Regression test: on a slow uplink, four chunks delayed heartbeats until the leader was lost.
+   */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void requestsOneChunkAtATimeOnceTheLinkIsSlow(boolean timesOut) throws IOException {
+    Semaphore responses = new Semaphore(1);
+    AtomicInteger calls = new AtomicInteger();
+    CyclicBarrier bothAreLate = new CyclicBarrier(2, () -> nanos += TimeUnit.SECONDS.toNanos(1));
+    fault =
+        (_, chunk) -> {
+          int call = calls.incrementAndGet();
+          if (call == 2 || call == 3) {
+            assertThatCode(bothAreLate::await).doesNotThrowAnyException();
+            if (timesOut) {
+              throw new IOException("read timed out");
+            }
+          } else {
+            responses.acquireUninterruptibly();
+          }
+          return chunk;
+        };
+    threads = Thread.ofPlatform().daemon()::start;
+
+    download.request("n1", 10);
+
+    awaitWaitingReads(responses, 1);
+    assertThat(calls).hasValue(4);
+    responses.release(5);
+    await().until(() -> download.progress().getComplete());
     assertInstalls("0001.sst", "0002.sst", "0003.sst");
   }
 
@@ -114,8 +153,8 @@ final class SnapshotDownloadTest {
     fault =
         (_, chunk) -> {
           switch (calls.incrementAndGet()) {
-            case 1 -> lateResponse.acquireUninterruptibly();
-            case 2 -> throw new IOException("connection reset");
+            case 2 -> lateResponse.acquireUninterruptibly();
+            case 3 -> throw new IOException("connection reset");
             default -> {}
           }
           return chunk;
@@ -124,7 +163,7 @@ final class SnapshotDownloadTest {
 
     download.request("n1", 10);
 
-    await().during(Duration.ofMillis(500)).until(() -> calls.get() == 2 && resumed.size() == 1);
+    await().during(Duration.ofMillis(500)).until(() -> calls.get() == 3 && resumed.size() == 1);
     lateResponse.release();
     await().until(() -> download.progress().getComplete());
     assertThat(reads).as("the late chunk counts").hasSize(6).doesNotHaveDuplicates();
@@ -277,6 +316,10 @@ final class SnapshotDownloadTest {
     download.request("n1", 10);
 
     assertThat(reads).isEmpty();
+  }
+
+  private static void awaitWaitingReads(Semaphore responses, int count) {
+    await().during(Duration.ofMillis(200)).until(() -> responses.getQueueLength() == count);
   }
 
   private void interruptAfter(int chunks) {
