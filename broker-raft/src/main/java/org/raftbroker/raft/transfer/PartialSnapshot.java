@@ -23,7 +23,8 @@ import org.raftbroker.raft.replica.DurableFiles;
 /**
  * The files of a snapshot download. Each is named after its {@linkplain SnapshotFile#getTag tag},
  * so it can be reused for any later snapshot that contains it. A file gets that name only when it
- * is complete and durable, so the directory needs no verification after a crash. Not thread-safe.
+ * is complete and durable, and an incomplete file resumes from its durable part, so the directory
+ * needs no verification after a crash. Not thread-safe.
  */
 final class PartialSnapshot {
   private static final Pattern TAG = Pattern.compile("[0-9a-f]{32}");
@@ -31,6 +32,7 @@ final class PartialSnapshot {
   private static final String SOURCE = "source";
   private static final String INCOMPLETE = ".part";
 
+  /** A file is synced whenever it passes a multiple of this size. No chunk is larger. */
   private static final long SYNC_BYTES = 8L << 20;
 
   private final Path directory;
@@ -42,7 +44,22 @@ final class PartialSnapshot {
   PartialSnapshot(Path directory) throws IOException {
     this.directory = directory;
     this.source = DurableFiles.read(directory.resolve(SOURCE)).getProperty(SOURCE);
-    retain(name -> TAG.matcher(name).matches());
+    if (Files.exists(directory)) {
+      try (var incomplete = Files.newDirectoryStream(directory, "*" + INCOMPLETE)) {
+        for (Path file : incomplete) {
+          truncateToDurablePart(file);
+        }
+      }
+    }
+    retain(tag -> TAG.matcher(tag).matches());
+  }
+
+  /** A crash may have interrupted the last sync, but not the one before it. */
+  private static void truncateToDurablePart(Path file) throws IOException {
+    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      channel.truncate(Math.max(0, channel.size() / SYNC_BYTES - 1) * SYNC_BYTES);
+      channel.force(true);
+    }
   }
 
   /** Returns the member from which the files came, or null if there are none. */
@@ -72,21 +89,21 @@ final class PartialSnapshot {
       DurableFiles.sync(directory.resolve("../.."));
       source = memberId;
     }
-    retain(name -> tags.contains(name.replace(INCOMPLETE, "")));
+    retain(tags::contains);
     missing.clear();
     listing.getFilesList().stream()
         .filter(file -> !Files.exists(directory.resolve(file.getTag())))
         .forEach(missing::add);
   }
 
-  private void retain(Predicate<String> isWanted) throws IOException {
+  private void retain(Predicate<String> isWantedTag) throws IOException {
     receivedBytes = 0;
     if (!Files.exists(directory)) {
       return;
     }
     try (Stream<Path> files = Files.list(directory)) {
       for (Path file : files.filter(each -> !each.endsWith(SOURCE)).toList()) {
-        if (isWanted.test(file.getFileName().toString())) {
+        if (isWantedTag.test(file.getFileName().toString().replace(INCOMPLETE, ""))) {
           receivedBytes += Files.size(file);
         } else {
           Files.delete(file);
