@@ -21,7 +21,7 @@ final class PartialSnapshotTest {
   /** With 16 MiB written, the power may have failed before the second 8 MiB were synced. */
   @ParameterizedTest
   @CsvSource({"1, 0", "15, 0", "16, 8", "23, 8", "24, 16"})
-  void restartKeepsOnlyTheDurablePartOfAFile(int writtenMib, int keptMib) throws IOException {
+  void restartKeepsOnlyTheDurablePartOfAFile(int writtenMib, long keptMib) throws IOException {
     PartialSnapshot before = open();
     for (int i = 0; i < writtenMib; i++) {
       before.append(FILE, ByteBuffer.allocate(MIB));
