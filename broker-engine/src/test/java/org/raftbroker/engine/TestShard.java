@@ -104,7 +104,7 @@ public final class TestShard
   private final RocksStores stores;
   private final InstantSource clock;
   private final Cluster cluster;
-  private final boolean isLeader;
+  private volatile boolean isLeader;
   public final Scheduler timer = SystemScheduler.create("timer", 1);
   private final ExecutorService applyThread = Executors.newSingleThreadExecutor();
   private final AtomicLong aheadMillis = new AtomicLong();
@@ -430,6 +430,10 @@ public final class TestShard
 
   public void elect() {
     term.incrementAndGet();
+  }
+
+  public void stepDown() {
+    isLeader = false;
   }
 
   public void loseMajority() {

@@ -282,7 +282,7 @@ public final class MetadataSnapshots implements ApplyListener {
 
     private void checkResponsibility() {
       if (!isResponsibleFor(shard)) {
-        monitor.onOutcome();
+        monitor.run(monitor::onOutcome); // as a step, so that an earlier failure ends too
         knowsSavedAge = false;
       }
     }

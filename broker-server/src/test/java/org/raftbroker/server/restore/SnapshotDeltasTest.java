@@ -246,6 +246,20 @@ final class SnapshotDeltasTest {
     assertThat(node.tasks.problems()).isEmpty();
   }
 
+  /** Regression test: a node reported its last failure as a leader for as long as it followed. */
+  @ParameterizedTest
+  @ValueSource(ints = {5, 10, 15})
+  void formerLeaderStopsReportingItsLastFailure(int failingSeconds) throws Exception {
+    run(60);
+    catalog.failsToSave = true;
+    run(failingSeconds);
+
+    node.shards.forEach(TestShard::stepDown);
+    run(300);
+
+    assertThat(node.tasks.problems()).isEmpty();
+  }
+
   private static List<Subject> subjects(int count) {
     return Stream.iterate(0, n -> n + 1)
         .map(n -> new Subject("jobs." + n))
