@@ -59,7 +59,9 @@ public final class CassandraArchive implements Archive {
     DriverFailure failures = new DriverFailure(config);
     Outage outage = new Outage(config.where(), System::nanoTime);
     this.commitLog = new CommitLog(index);
-    this.connection = new Connection(config, commitLog, failures, outage, owner, scheduler);
+    SessionFactory sessions = new SessionFactory(config, commitLog);
+    this.connection =
+        new Connection(config, sessions::open, commitLog, failures, outage, owner, scheduler);
     this.requests = new Requests(config, connection, failures, outage, readBytes);
     this.reads = new Reads(config, requests, new FrameSizes());
     this.removals = new Removals(requests, reads);

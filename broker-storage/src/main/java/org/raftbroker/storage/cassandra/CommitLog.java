@@ -5,7 +5,6 @@ import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import com.datastax.oss.driver.api.core.metadata.NodeStateListenerBase;
-import com.datastax.oss.driver.api.core.session.Session;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -66,10 +65,10 @@ final class CommitLog extends NodeStateListenerBase {
         : Durability.PENDING;
   }
 
-  @Override
-  public void onSessionReady(Session ready) {
-    session = (CqlSession) ready;
-    learn((CqlSession) ready);
+  /** Reads the nodes' configuration through this session, now and whenever a node returns. */
+  void follow(CqlSession current) {
+    session = current;
+    learn(current);
   }
 
   /** Queries the configuration again, because it may have changed while the node was down. */

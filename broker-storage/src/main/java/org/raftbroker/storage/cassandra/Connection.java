@@ -30,6 +30,7 @@ final class Connection implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
   private final CassandraConfig config;
+  private final Supplier<CqlSession> sessions;
   private final CommitLog commitLog;
   private final DriverFailure failures;
   private final Outage outage;
@@ -67,8 +68,12 @@ final class Connection implements AutoCloseable {
     }
   }
 
+  /**
+   * @param sessions opens a session from the contact points; may block and throw
+   */
   Connection(
       CassandraConfig config,
+      Supplier<CqlSession> sessions,
       CommitLog commitLog,
       DriverFailure failures,
       Outage outage,
@@ -77,6 +82,7 @@ final class Connection implements AutoCloseable {
     this.owner = owner;
     this.connecting = scheduler.fork("cassandra-connect", 1);
     this.config = config;
+    this.sessions = sessions;
     this.commitLog = commitLog;
     this.failures = failures;
     this.outage = outage;
@@ -179,17 +185,32 @@ final class Connection implements AutoCloseable {
   /** Runs on the connecting thread. Throws an {@link ArchiveException}. */
   private <T> T withSchema(Function<Schema, T> step) {
     try {
-      CqlSession current = session;
-      if (current == null
-          || current.getMetadata().getNodes().values().stream()
-              .allMatch(node -> node.getOpenConnections() == 0)) {
-        current = new SessionFactory(config, commitLog).open();
-        replaceSession(current);
-      }
-      return step.apply(new Schema(config, current));
+      return step.apply(new Schema(config, reconnectIfLost()));
     } catch (RuntimeException e) {
       throw remember(failures.of("a connection", e));
     }
+  }
+
+  /** Returns the session, after replacing it if it has lost all its connections. */
+  private CqlSession reconnectIfLost() {
+    CqlSession current = session;
+    if (current != null && hasConnections(current)) {
+      return current;
+    }
+    CqlSession opened = sessions.get();
+    if (current != null && hasConnections(current)) {
+      // The driver has reconnected in the meantime. Closing its session would fail new requests.
+      opened.forceCloseAsync();
+      return current;
+    }
+    replaceSession(opened);
+    commitLog.follow(opened);
+    return opened;
+  }
+
+  private static boolean hasConnections(CqlSession session) {
+    return session.getMetadata().getNodes().values().stream()
+        .anyMatch(node -> node.getOpenConnections() > 0);
   }
 
   private synchronized void replaceSession(CqlSession opened) {
