@@ -28,6 +28,12 @@ final class SimulationTest {
     assertThat(Simulate.failures(Simulate.run(Plane.DATA, 304, 304))).isEmpty();
   }
 
+  /** One voter stalls through the split that creates a shard, and another becomes corrupt. */
+  @Test
+  void recoversAShardWhoseOnlyOtherCopyWasNeverCloned() {
+    assertThat(Simulate.failures(Simulate.run(Plane.CONTROL, 92351345, 92351345))).isEmpty();
+  }
+
   @Tag("slow")
   @ParameterizedTest
   @EnumSource

@@ -129,6 +129,9 @@ final class ModelLog {
     } else {
       firstIndex = Math.max(firstIndex, Math.min(firstNeeded(), ownIndex()));
     }
+    if (replica.leads()) {
+      replica.group().gapIndex = Math.max(replica.group().gapIndex, gapIndex);
+    }
   }
 
   private long firstNeeded() {
@@ -141,7 +144,6 @@ final class ModelLog {
       positions.lead(group.term, replica.lastIndex);
       long needed = positions.firstNeeded(others, group.term, firstIndex, firstCheap);
       retainFrom = Math.min(needed, replica.appliedIndex());
-      group.gapIndex = Math.max(group.gapIndex, gapIndex);
     }
     return retainFrom > 0 ? retainFrom : firstCheap;
   }

@@ -164,14 +164,15 @@ final class ModelReplica implements ControlledReplica, Voters {
   }
 
   /**
-   * Returns whether the replica has, or is about to have, a log with which it can vote after a
-   * restart.
+   * Returns whether the replica has a log with which it can vote after a restart. A pending clone
+   * does not count: it is never created if the parent shard moves away before this node applies the
+   * split.
    */
   boolean canVote() {
     return switch (state()) {
-      case VOTER, FAILED, PENDING -> true;
+      case VOTER, FAILED -> true;
       case LEARNER -> isOnDisk;
-      case ABSENT, QUARANTINED, DEMOTED -> false;
+      case ABSENT, PENDING, QUARANTINED, DEMOTED -> false;
     };
   }
 
@@ -219,6 +220,8 @@ final class ModelReplica implements ControlledReplica, Voters {
           world.millis() - lostElectionMillis >= MIN_BACKOFF_MILLIS,
           "leadership keeps returning to a node that cannot win");
       lostElectionMillis = world.millis();
+      // The model's next election can end before this replica's next check; a real one cannot.
+      wantsToLead = false;
     }
   }
 
