@@ -8,6 +8,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs seeded simulations. Replay a failed seed with {@code ./dev simulate [--control] SEED}. */
@@ -28,10 +29,17 @@ final class SimulationTest {
     assertThat(Simulate.failures(Simulate.run(Plane.DATA, 304, 304))).isEmpty();
   }
 
-  /** One voter stalls through the split that creates a shard, and another becomes corrupt. */
-  @Test
-  void recoversAShardWhoseOnlyOtherCopyWasNeverCloned() {
-    assertThat(Simulate.failures(Simulate.run(Plane.CONTROL, 92351345, 92351345))).isEmpty();
+  @ParameterizedTest(name = "{1}")
+  @CsvSource({
+    "92351345, one voter stalls through a split and another becomes corrupt",
+    "710557, a full disk shortens the log of a leader",
+    "710570, an election ends before the next leadership check",
+    "237599556, a leader sends part of the log that its predecessor has purged"
+  })
+  void controlPlaneKeepsItsGuaranteesInRareCases(long seed, String description) {
+    assertThat(Simulate.failures(Simulate.run(Plane.CONTROL, seed, seed)))
+        .as(description)
+        .isEmpty();
   }
 
   @Tag("slow")

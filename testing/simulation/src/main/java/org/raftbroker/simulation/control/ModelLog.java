@@ -39,6 +39,13 @@ final class ModelLog {
   /** The last entry that a leader knows this replica to have. Only the checks read it. */
   private long reportedIndex;
 
+  /**
+   * The last entry that was committed while this replica lagged by more than a snapshot costs. A
+   * leader may have purged the entries up to it, even if another leader has since sent some of
+   * them. Only the checks read it.
+   */
+  private long laggedIndex;
+
   /** The term of the last poll. Only the coverage reads it. */
   private long polledTerm;
 
@@ -65,6 +72,7 @@ final class ModelLog {
     firstIndex = index;
     gapIndex = index;
     reportedIndex = index;
+    laggedIndex = index;
     isHeldBack = false;
     dropDownload();
   }
@@ -158,6 +166,9 @@ final class ModelLog {
     SnapshotFit fit = fit();
     isHeldBack = fit == null ? shard.holdsBack(replica.node.id) : fit != SnapshotFit.BESIDE;
     long position = replica.lastIndex;
+    if (group.committedIndex - position >= cluster.entriesPerCopy) {
+      laggedIndex = group.committedIndex;
+    }
     if (fit != null) {
       checkSnapshotIsJustified(Math.max(group.gapIndex, leader.gapIndex));
       position = downloadIndex >= 0 ? downloadIndex : leader.replica.appliedIndex();
@@ -180,7 +191,7 @@ final class ModelLog {
         replica.state != ReplicaState.VOTER
             || !replica.voterIds().contains(replica.node.id)
             || Math.min(reportedIndex, replica.lastIndex) < leadersGapIndex
-            || replica.group().committedIndex - replica.lastIndex >= cluster.entriesPerCopy,
+            || replica.lastIndex < laggedIndex,
         "a short absence costs a snapshot",
         replica);
   }

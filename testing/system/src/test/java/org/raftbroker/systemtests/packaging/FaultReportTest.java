@@ -47,6 +47,7 @@ class FaultReportTest {
     }
     write("test", "#!/bin/sh\necho \"$*\" >.test/arguments && cp -R .test/given .test/results");
     write("testing/lint", "#!/bin/sh\necho \"FAILED: $(pwd -P)/java\" && exit 1");
+    write("dev", "#!/bin/sh\necho no findings");
     copyWithVersion("99.0.0-SNAPSHOT");
     write("raft/src/main/java/Applier.java", "id = last + 1");
     write("raft/src/test/java/FirstTest.java", "");
@@ -54,7 +55,7 @@ class FaultReportTest {
     write(".test/given/FirstTest", PASSED);
     write(".test/given/SecondTest", PASSED);
     write(".test/skipped.log", "");
-    run("chmod +x test testing/* && git init && git add .");
+    run("chmod +x dev test testing/* && git init && git add .");
     run("git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -m a");
   }
 
@@ -77,6 +78,17 @@ class FaultReportTest {
 
     write(file, "id = last + 2");
 
+    assertFails("--check tests", "its sources have changed");
+  }
+
+  @Test
+  void changedSimulatorInvalidatesOnlyTheChecksThatRunIt() throws Exception {
+    run("testing/fault-report tests simulation scale");
+
+    write("testing/simulation/src/main/java/Checker.java", "new");
+
+    assertThat(run("testing/fault-report --check scale")).isEqualTo("passed: scale");
+    assertFails("--check simulation", "its sources have changed");
     assertFails("--check tests", "its sources have changed");
   }
 
